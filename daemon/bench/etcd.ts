@@ -81,7 +81,7 @@ async function leaderOf(urls: readonly string[], interrupt: AbortSignal): Promis
   }
 }
 
-/** Above the leases of heartbeats. */
+/** Lease ids of locks begin here, above those of the heartbeat load. */
 const firstLockLease = 1_000_000;
 
 /** Calls to the leader, which costs etcd the least. */

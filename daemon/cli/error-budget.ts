@@ -17,10 +17,6 @@ export const budgetShare = (downMs: number, objective: number): number => downMs
 export const eventsThatFit = (downMs: number, objective: number): number | null =>
   downMs > 0 ? Math.floor(budgetMs(objective) / downMs) : null;
 
-/** How fast failed requests spend the budget. At a rate of 1 it lasts exactly a month. */
-export const burnRate = (failed: number, requests: number, objective: number): number =>
-  requests === 0 ? 0 : failed / requests / (1 - objective);
-
 /** Writes a share as a percentage with at most this many significant digits: `0.0579 %`. */
 export const percentText = (share: number, digits = 3): string =>
   `${(100 * share).toLocaleString('en-US', { maximumSignificantDigits: digits, useGrouping: false })} %`;

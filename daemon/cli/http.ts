@@ -112,43 +112,43 @@ export class Http {
    * A read that waits or follows. If no node can answer, as during a restart, it is repeated without its wait: for
    * `outageMs`, and at most until `endMs`.
    */
-  async awaited(path: string, { waitMs, ...init }: RequestOptions, endMs = Infinity): Promise<unknown> {
+  awaited(path: string, { waitMs, ...init }: RequestOptions, endMs = Infinity): Promise<unknown> {
     this.#http = this.#lasting;
-    for (let untilMs: number | undefined; ; await pause(retryMs, this.#settings.signal)) {
-      try {
-        return await this.request('GET', path, untilMs === undefined ? { ...init, waitMs } : init);
-      } catch (error) {
+    let untilMs: number | undefined;
+    return this.#repeat(
+      () => this.request('GET', path, untilMs === undefined ? { ...init, waitMs } : init),
+      (error) => {
         untilMs ??= Math.min(endMs, performance.now() + outageMs);
-        if (!(error instanceof CliError) || error.exitCode !== exitCodes.unavailable || performance.now() >= untilMs) throw error;
-      }
-    }
+        return error instanceof CliError && error.exitCode === exitCodes.unavailable && performance.now() < untilMs;
+      },
+    );
   }
 
   /** Repeats the reads of a watch for as long as nodes fail or are busy. */
-  async persist<T>(read: () => Promise<T>): Promise<T> {
+  persist<T>(read: () => Promise<T>): Promise<T> {
     this.#http = this.#lasting;
-    for (; ; await pause(retryMs, this.#settings.signal)) {
-      try {
-        return await read();
-      } catch (error) {
-        if (!(error instanceof ApiError) || error.isSuperseded) throw error;
-        if (!isTemporaryCode(error.code, 'overload') && error.code !== 'aborted') throw error;
-      }
-    }
+    return this.#repeat(read, (error) => isTransient(error, 'overload'));
   }
 
   /**
    * A repeatable request amid a long job. It is repeated while nodes fail or are busy, for `outageMs`. The first
    * request of a command fails at once.
    */
-  async persistent(method: Method, path: string, init: RequestOptions, upTo: 'outage' | 'overload' = 'overload'): Promise<unknown> {
+  persistent(method: Method, path: string, init: RequestOptions, upTo: 'outage' | 'overload' = 'overload'): Promise<unknown> {
     if (this.#wasAnswered) this.#http = this.#lasting;
-    for (const untilMs = performance.now() + outageMs; ; await pause(retryMs, this.#settings.signal)) {
+    const untilMs = performance.now() + outageMs;
+    return this.#repeat(
+      () => this.request(method, path, { ...init, isRepeatable: true }),
+      (error) => this.#wasAnswered && isTransient(error, upTo) && performance.now() < untilMs,
+    );
+  }
+
+  async #repeat<T>(attempt: () => Promise<T>, isRetried: (error: unknown) => boolean): Promise<T> {
+    for (; ; await pause(retryMs, this.#settings.signal)) {
       try {
-        return await this.request(method, path, { ...init, isRepeatable: true });
+        return await attempt();
       } catch (error) {
-        if (!(error instanceof ApiError) || error.isSuperseded || !this.#wasAnswered) throw error;
-        if (!(isTemporaryCode(error.code, upTo) || error.code === 'aborted') || performance.now() >= untilMs) throw error;
+        if (!isRetried(error)) throw error;
       }
     }
   }
@@ -193,6 +193,10 @@ export class Http {
     }
   }
 }
+
+/** Whether a repeat of the request may succeed. */
+const isTransient = (error: unknown, upTo: 'outage' | 'overload'): boolean =>
+  error instanceof ApiError && !error.isSuperseded && (isTemporaryCode(error.code, upTo) || error.code === 'aborted');
 
 async function* pieces(body: AsyncIterable<Uint8Array>, failed: (error: unknown) => never): AsyncGenerator<Uint8Array> {
   try {

@@ -11,7 +11,7 @@ export interface DrillOptions {
 }
 
 /** Restores the newest copy, compares it with the cluster's note of it, and reports the outcome. @throws CliError */
-export async function reportedDrill(
+export async function runDrillAndReport(
   session: Session,
   copies: string,
   options: DrillOptions,

@@ -36,8 +36,8 @@ const factsOf = ({ self, matrix, split }: Node): HealFacts => ({
   ...log,
   voters: ids,
   summary: () => ({ ...ends, term: 1, commitIndex: 0, gossip: [], openVotes: 0, leases: [] }),
-  rowsComplete: classify(self, electorate, matrix, nowMs).class === 'none',
-  isHealing: (peer) => matrix.row(peer)?.healing === true,
+  advertsComplete: classify(self, electorate, matrix, nowMs).class === 'none',
+  isHealing: (peer) => matrix.advert(peer)?.healing === true,
   isGossipMerged: () => true,
   pendingLeases: 0,
   part: () => emptyPart,
@@ -57,10 +57,10 @@ function tick(node: Node): void {
     if (change.to === 'down') heal.onLost(change.peer, factsOf(node), nowMs);
     if (change.to === 'up') heal.onBack(change.peer, [], nowMs);
   }
-  // A row lists the nodes that this node hears. It is the heartbeat too.
+  // An advert lists the nodes that this node hears. It is the heartbeat too.
   const heard = ids.filter((peer) => detector.isHeard(peer, nowMs));
-  const row = { ...log, ...unsigned, node: from, seq: nowMs, heard, healing: heal.isActive };
-  if (nowMs % 100 === 0) for (const to of ids) network.push({ from, to, arrive: (at) => void at.matrix.put(row, nowMs) });
+  const advert = { ...log, ...unsigned, node: from, seq: nowMs, heard, healing: heal.isActive };
+  if (nowMs % 100 === 0) for (const to of ids) network.push({ from, to, arrive: (at) => void at.matrix.put(advert, nowMs) });
   const view = classify(from, electorate, matrix, nowMs);
   if (watch.observe(view, nowMs) && isStableSplit(watch.standing.state)) {
     node.split = view;

@@ -7,7 +7,7 @@ import { Flaw } from '../../src/state/field.ts';
 import { decodeEntry, encodeEntry, encodeSessionCommand } from '../../src/wire/commands.ts';
 import { decodeAgentWord, encodeAgentWord } from '../../src/wire/gossip.ts';
 import { decodeGuarded, encodeGuarded, type GuardedEntry } from '../../src/wire/guarded.ts';
-import { decodeRow, encodeRow, type Places, signedRow } from '../../src/wire/rows.ts';
+import { decodeAdvert, encodeAdvert, type Places, signedAdvert } from '../../src/wire/adverts.ts';
 import type { IsChanged } from './fields.ts';
 import type { Liar } from './liar.ts';
 
@@ -63,10 +63,10 @@ interface Written {
 
 function contentOfValue(places: Places, key: string, value: Uint8Array) {
   if (key.startsWith('agent:')) return decodeAgentWord(value);
-  const signed = decodeRow(places, value);
+  const signed = decodeAdvert(places, value);
   if (typeof signed === 'string') return undefined;
-  const { signature: _, ...row } = signed;
-  return { row };
+  const { signature: _, ...advert } = signed;
+  return { advert };
 }
 
 export function openValue<T extends Written>(places: Places, key: string, written: T): T {
@@ -74,11 +74,11 @@ export function openValue<T extends Written>(places: Places, key: string, writte
   return content === undefined ? written : { ...written, content };
 }
 
-/** A changed row gets the liar's signature, whatever name is on it. */
+/** A changed advert gets the liar's signature, whatever name is on it. */
 export function sealValue<T extends Written>(liar: Pick<Liar, 'clusterTag' | 'keys'>, places: Places, written: T, isChanged: IsChanged): T {
   const { content } = written;
   if (content === undefined || !isChanged(content)) return written;
   if ('said' in content) return { ...written, value: encodeAgentWord(content) };
-  const signature = liar.keys.sign(signedRow(liar.clusterTag, places, content.row));
-  return { ...written, value: encodeRow(places, { ...content.row, signature }) };
+  const signature = liar.keys.sign(signedAdvert(liar.clusterTag, places, content.advert));
+  return { ...written, value: encodeAdvert(places, { ...content.advert, signature }) };
 }

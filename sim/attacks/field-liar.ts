@@ -21,8 +21,8 @@ function shown(value: unknown): string {
 
 /**
  * Fields that the receiver has to believe (docs/guide/votes.md, "Whom you trust for what"): all that a leader says,
- * what a member says it has stored or promised, and the requests that it passes on for clients. The number of its row
- * too: after a high one, its true rows count as old until it starts again, as if it were silent.
+ * what a member says it has stored or promised, and the requests that it passes on for clients. The number of its
+ * advert too: after a high one, its true adverts count as old until it starts again, as if it were silent.
  */
 const believed = new RegExp(
   [
@@ -32,10 +32,11 @@ const believed = new RegExp(
   ].join('|'),
 );
 
-/** The name of a field within its row, which may travel on a link or in gossip. Undefined for other fields. */
-export const rowFieldOf = (field: string): string | undefined => /(?:^watch\.rows\.rows|\.content\.row)\.?(.+)/.exec(field)?.[1];
+/** The name of a field within its advert, which may travel on a link or in gossip. Undefined for other fields. */
+export const advertFieldOf = (field: string): string | undefined =>
+  /(?:^watch\.adverts\.adverts|\.content\.advert)\.?(.+)/.exec(field)?.[1];
 
-export const isBelieved = (field: string): boolean => believed.test(field) || rowFieldOf(field) === 'seq';
+export const isBelieved = (field: string): boolean => believed.test(field) || advertFieldOf(field) === 'seq';
 
 /** Number of values that it tries for a field until the frame is well-formed. */
 const maxTries = 4;
@@ -64,7 +65,7 @@ export class FieldLiar {
    * @param mayChange is asked with the name of the field.
    */
   twist(sender: Sender, bytes: Uint8Array, mayChange: (field: string) => boolean): Twisted | undefined {
-    // Most frames are heartbeats and rows. Decoding all of them would take longer than the node does.
+    // Most frames are heartbeats and adverts. Decoding all of them would take longer than the node does.
     const shape = 256 * Math.round(4 * Math.log2(bytes.length)) + (bytes[0] ?? 0);
     const seen = this.#seen.get(shape) ?? 0;
     this.#seen.set(shape, seen + 1);

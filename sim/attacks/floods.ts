@@ -13,7 +13,7 @@ import { createSealer } from '../../src/wire/gossip-batch.ts';
 import { encodeBatchFrame, encodeGossip } from '../../src/wire/gossip.ts';
 import { pack } from '../../src/wire/pack.ts';
 import { encodePartitionFrame } from '../../src/wire/partition.ts';
-import { placesOf } from '../../src/wire/rows.ts';
+import { placesOf } from '../../src/wire/adverts.ts';
 import type { Liar, Lie, VotingLiar } from './liar.ts';
 import { proposalOf } from './lies.ts';
 

@@ -17,7 +17,7 @@ import { defined } from '../../src/core/assert.ts';
 import { concatBytes } from '../../src/core/bytes.ts';
 import type { Sibling } from '../../src/gossip/entry.ts';
 import type { GossipMessage } from '../../src/gossip/messages.ts';
-import type { Row } from '../../src/partition/row.ts';
+import type { Advert } from '../../src/partition/advert.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import { signHead } from '../../src/replica/audit/log-head.ts';
 import { voteMessage } from '../../src/replica/liars/elections.ts';
@@ -36,7 +36,7 @@ import {
   type Relayed,
   signedRelayed,
 } from '../../src/wire/partition.ts';
-import { type Places, placesOf, signedRow } from '../../src/wire/rows.ts';
+import { type Places, placesOf, signedAdvert } from '../../src/wire/adverts.ts';
 import { openEntry, openValue, sealEntry, sealValue } from './contents.ts';
 import type { IsChanged } from './fields.ts';
 import type { Liar } from './liar.ts';
@@ -120,11 +120,11 @@ function openPartition(sender: Sender, bytes: Uint8Array): Opened | undefined {
   if (typeof frame === 'string') return undefined;
   if (frame.kind === 'relay') return openRelayed(sender, places, frame.relayed);
   return opened('watch', frame, (changed, isChanged) => {
-    const signed = (row: Row, among: Places): Row =>
-      isChanged(row) ? { ...row, signature: keys.sign(signedRow(clusterTag, among, row)) } : row;
+    const signed = (advert: Advert, among: Places): Advert =>
+      isChanged(advert) ? { ...advert, signature: keys.sign(signedAdvert(clusterTag, among, advert)) } : advert;
     let sent: PartitionFrame = changed;
-    if (changed.kind === 'rows') sent = { ...changed, rows: changed.rows.map((row) => signed(row, places)) };
-    if (changed.kind === 'own') sent = { ...changed, row: signed(changed.row, placesOf(changed.members)) };
+    if (changed.kind === 'adverts') sent = { ...changed, adverts: changed.adverts.map((advert) => signed(advert, places)) };
+    if (changed.kind === 'own') sent = { ...changed, advert: signed(changed.advert, placesOf(changed.members)) };
     return encodePartitionFrame(clusterTag, places, sent);
   });
 }

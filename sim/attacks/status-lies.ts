@@ -3,12 +3,12 @@ import type { Random } from '../../src/core/random.ts';
 import { maxIncarnation } from '../../src/detector/messages.ts';
 import type { Dot } from '../../src/gossip/dot.ts';
 import type { GossipMessage } from '../../src/gossip/messages.ts';
-import { incarnationOf } from '../../src/node/partition/rows.ts';
-import type { Row } from '../../src/partition/row.ts';
+import { incarnationOf } from '../../src/node/partition/adverts.ts';
+import type { Advert } from '../../src/partition/advert.ts';
 import { createSealer } from '../../src/wire/gossip-batch.ts';
 import { decodeGossip, encodeBatchFrame, encodeGossip } from '../../src/wire/gossip.ts';
 import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame } from '../../src/wire/partition.ts';
-import { type Places, placesOf, signedRow } from '../../src/wire/rows.ts';
+import { type Places, placesOf, signedAdvert } from '../../src/wire/adverts.ts';
 import { GossipLiar } from './gossip-liar.ts';
 import type { Liar } from './liar.ts';
 
@@ -43,33 +43,33 @@ export class StatusLies {
   }
 
   /** @param mayComplain true if it may lie about its own links. The others can't tell that from a split. */
-  aboutRows(members: readonly NodeId[], bytes: Uint8Array, mayComplain: boolean): readonly Uint8Array[] {
+  aboutAdverts(members: readonly NodeId[], bytes: Uint8Array, mayComplain: boolean): readonly Uint8Array[] {
     if (this.#random.below(4) > 0) return [];
     const places = placesOf(members);
     const frame = decodePartitionFrame(this.#clusterTag, places, bytes);
-    const own = typeof frame !== 'string' && frame.kind === 'rows' ? frame.rows[0] : undefined;
+    const own = typeof frame !== 'string' && frame.kind === 'adverts' ? frame.adverts[0] : undefined;
     if (own === undefined) return [];
     this.#boot = own.boot;
     return [encodePartitionFrame(this.#clusterTag, places, this.#lieAbout({ ...own, node: this.#self }, places, mayComplain))];
   }
 
-  /** Makes a false row of its own, a later row of another node, or a probe that calls another node dead. */
-  #lieAbout(own: Row, places: Places, mayComplain: boolean): PartitionFrame {
+  /** Makes a false advert of its own, a later advert of another node, or a probe that calls another node dead. */
+  #lieAbout(own: Advert, places: Places, mayComplain: boolean): PartitionFrame {
     const below = (bound: number): number => this.#random.below(bound);
     const { members } = places;
     const someone = (): NodeId => members[below(members.length)] ?? this.#self;
-    const signed = (row: Row): Row => ({ ...row, signature: this.#keys.sign(signedRow(this.#clusterTag, places, row)) });
+    const signed = (advert: Advert): Advert => ({ ...advert, signature: this.#keys.sign(signedAdvert(this.#clusterTag, places, advert)) });
     const heard = members.filter(() => below(2) === 0);
     const told = { ...own, heard, leader: someone(), term: own.term + below(3), commitIndex: below(2 ** 20), electable: below(2) === 0 };
     const node = someone();
     const other = node === this.#self ? own : signed({ ...told, node, boot: own.boot + below(3), seq: below(2 ** 30) });
     switch (below(4)) {
       case 0:
-        return { kind: 'rows', rows: [mayComplain ? signed(told) : own] };
+        return { kind: 'adverts', adverts: [mayComplain ? signed(told) : own] };
       case 1:
-        return { kind: 'rows', rows: [own, other] };
+        return { kind: 'adverts', adverts: [own, other] };
       case 2:
-        return { kind: 'own', members, row: other };
+        return { kind: 'own', members, advert: other };
       default: {
         const incarnation = [0, incarnationOf(other), maxIncarnation][below(3)] ?? 0;
         const updates = [{ node, status: 'dead', incarnation, by: someone() }] as const;

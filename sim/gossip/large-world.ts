@@ -12,7 +12,7 @@ import { pinged } from '../../src/replica/outbox.ts';
 import { ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
 import { createSealer } from '../../src/wire/gossip-batch.ts';
 import { encodePartitionFrame } from '../../src/wire/partition.ts';
-import { placesOf } from '../../src/wire/rows.ts';
+import { placesOf } from '../../src/wire/adverts.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { EventQueue } from '../event-queue.ts';
 import { clusterTag, encodeMessage, type GossipListener, GossipProcess } from './gossip-process.ts';
@@ -29,7 +29,7 @@ interface LargeNode {
   readonly id: NodeId;
   readonly gossip: GossipProcess;
   /** Connects the gossip with the partition detector. */
-  readonly rows: AgentGossip;
+  readonly adverts: AgentGossip;
   /** Undefined before the first start. */
   partition: Partition | undefined;
   /** The members according to this node's log. */
@@ -177,7 +177,7 @@ export class LargeWorld implements GossipListener {
   }
 
   changed({ id, driver }: GossipProcess, key: string): void {
-    this.#at(id).rows.onChanged(driver, new Set([key]));
+    this.#at(id).adverts.onChanged(driver, new Set([key]));
   }
 
   suspected({ id }: GossipProcess, peer: NodeId, why: string): void {
@@ -185,14 +185,14 @@ export class LargeWorld implements GossipListener {
   }
 
   #node(id: NodeId, members: readonly NodeId[]): LargeNode {
-    const rows = new AgentGossip({
+    const adverts = new AgentGossip({
       self: id,
       agentOf: () => undefined,
       agents: () => 0,
       nameOf: (node) => node,
       isMember: () => true,
       onBeat() {},
-      onRow: (row) => this.#at(id).partition?.onGossip(row),
+      onAdvert: (advert) => this.#at(id).partition?.onGossip(advert),
       clock: this.#clock,
     });
     const gossip = new GossipProcess({
@@ -201,15 +201,15 @@ export class LargeWorld implements GossipListener {
       queue: this.#queue,
       random: this.#random,
       sealer: this.#twist === undefined ? this.#seals.sealer(id) : createSealer({ clusterTag, ...simulatedKeys(id) }),
-      mayWrite: rows.mayWrite,
+      mayWrite: adverts.mayWrite,
       clockOffsetMs: 0,
       spread,
       listener: this,
     });
-    return { id, gossip, rows, partition: undefined, members, life: 0, isUp: false };
+    return { id, gossip, adverts, partition: undefined, members, life: 0, isUp: false };
   }
 
-  #partition({ id: self, life: boot, gossip, rows }: LargeNode): Partition {
+  #partition({ id: self, life: boot, gossip, adverts }: LargeNode): Partition {
     const note = (fields: Readonly<Record<string, unknown>>, message: string): void => {
       if (message === 'link') this.news.push({ atMs: this.nowMs, by: self, peer: nodeId(String(fields['peer'])), state: fields['state'] });
     };
@@ -231,7 +231,7 @@ export class LargeWorld implements GossipListener {
         campaignSoon() {},
         resign() {},
         transferTo() {},
-        publish: (row) => rows.tellRow(gossip.driver, row),
+        publish: (advert) => adverts.tellAdvert(gossip.driver, advert),
         keys: simulatedKeys(self),
         gossip: gossip.driver,
         members: () => viewOf(this.#at(self)).members,

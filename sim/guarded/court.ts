@@ -95,6 +95,6 @@ export class Court {
     if (isVote) return lies.votes.twist(votes, frame);
     const all = members(replica.raft.configuration);
     if (isGossipFrame(frame)) return [...lies.status.aboutGossip(all, frame), frame];
-    return isPartitionFrame(frame) ? [...lies.status.aboutRows(all, frame, !this.world.isHealed), frame] : [frame];
+    return isPartitionFrame(frame) ? [...lies.status.aboutAdverts(all, frame, !this.world.isHealed), frame] : [frame];
   }
 }

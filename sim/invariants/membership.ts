@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from '../../src/core/ids.ts';
-import { isSameList } from '../../src/partition/row.ts';
+import { isSameList } from '../../src/partition/advert.ts';
 import { isJoint } from '../../src/raft/configuration.ts';
 import type { Configuration, Entry, SnapshotMeta } from '../../src/raft/messages.ts';
 import type { SaveBatch } from '../../src/storage/store.ts';

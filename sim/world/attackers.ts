@@ -6,7 +6,7 @@ import type { Replica } from '../../src/replica/replica.ts';
 import { nodeNoncePrefix } from '../../src/replica/requests/node-sessions.ts';
 import type { Sessions } from '../../src/state/sessions.ts';
 import { decodeFrame } from '../../src/wire/frames.ts';
-import { claimOf, FieldLiar, isBelieved, rowFieldOf, type Twisted } from '../attacks/field-liar.ts';
+import { claimOf, FieldLiar, isBelieved, advertFieldOf, type Twisted } from '../attacks/field-liar.ts';
 import { floods } from '../attacks/floods.ts';
 import type { Liar } from '../attacks/liar.ts';
 import { disturbance, lies } from '../attacks/lies.ts';
@@ -126,8 +126,8 @@ export class Attackers {
     if (manners.has('forge')) return [forged ?? frame];
     const lie = fields.twist(sender, frame, (field) => this.#mayChange(attacker, field));
     if (lie === undefined || silencesItself(lie)) return [frame];
-    // A made-up row under its own name has a high number, which the others have to believe.
-    if (rowFieldOf(lie.field) === 'node' && lie.value === id && !manners.has('betray')) return [frame];
+    // A made-up advert under its own name has a high number, which the others have to believe.
+    if (advertFieldOf(lie.field) === 'node' && lie.value === id && !manners.has('betray')) return [frame];
     this.counts.twists++;
     this.#ports.trace.note(index, () => `tells n${to + 1} that ${claimOf(lie)}`);
     return [lie.frame, frame];
@@ -137,7 +137,7 @@ export class Attackers {
     if (!chosen.has(field)) chosen.set(field, this.#below(oneIn) === 0);
     if (chosen.get(field) !== true) return false;
     // The others can't tell lies about its own links from a split.
-    if (this.#ports.isHealed() && rowFieldOf(field) !== undefined) return false;
+    if (this.#ports.isHealed() && advertFieldOf(field) !== undefined) return false;
     return manners.has('betray') || !isBelieved(field);
   }
 
@@ -200,11 +200,12 @@ export class Attackers {
 }
 
 /**
- * True for a row with the number of a start after which the liar's own node would look dead, so that the cluster could
- * never be whole. After the highest number it can't start again. In a start whose number it has used, its rows are old.
+ * True for an advert with the number of a start after which the liar's own node would look dead, so that the cluster
+ * could never be whole. After the highest number it can't start again. In a start whose number it has used, its adverts
+ * are old.
  */
 function silencesItself({ field, value, truth }: Twisted): boolean {
-  if (rowFieldOf(field) !== 'boot' || typeof value !== 'number' || typeof truth !== 'number') return false;
+  if (advertFieldOf(field) !== 'boot' || typeof value !== 'number' || typeof truth !== 'number') return false;
   return value === maxBoot || (value > truth && value <= truth + maxStarts);
 }
 

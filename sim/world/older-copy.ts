@@ -23,7 +23,7 @@ export class OlderCopy {
   mayMeet(own: NodeProcess, other: NodeProcess): boolean {
     const { id } = own.node.replica;
     const { partition, peers } = other.node;
-    const isLater = (partition.protocol.row(id)?.row.boot ?? 0) > own.lastBoot;
+    const isLater = (partition.protocol.advert(id)?.advert.boot ?? 0) > own.lastBoot;
     return isLater && this.#witnesses.has(other) && peers.dialable().some(({ nodeId }) => nodeId === id);
   }
 

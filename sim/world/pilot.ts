@@ -29,7 +29,7 @@ interface PilotWorld {
 }
 
 const lookUs = 100_000;
-/** A leader knows of a fault after this time: silence, the rows, and its probe of the voters. */
+/** A leader knows of a fault after this time: silence, the adverts, and its probe of the voters. */
 const noticedUs = 5_000_000;
 
 /**

@@ -34,7 +34,7 @@ export function restoreLater(world: World, machine: Machine, agoMs: number, forM
       return process.node.partition.protocol.detector.isHeard(machine.id, process.clock.monotonicMs()) ? process : [];
     });
     const isSurvivable = !world.isChanging && world.canSpare(nodes) && !world.mayFound(nodes);
-    // A liar may have spoiled the signatures by which it would know its own later rows.
+    // A liar may have spoiled the signatures by which it would know its own later adverts.
     const isHonest = !machine.isRewritten && !world.observer.attackers.has(machine.id);
     if (putBack === undefined || !isSurvivable || witnesses.length === 0 || !isHonest) {
       counts.abandoned.push('restore');

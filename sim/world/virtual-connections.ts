@@ -46,7 +46,9 @@ export class VirtualConnections implements Connections {
     return this.#open.size;
   }
 
-  /** Replaces the connection to a peer. Returns the rows with which the node begins it: no frame may overtake them. */
+  /**
+   * Replaces the connection to a peer. Returns the adverts with which the node begins it: no frame may overtake them.
+   */
   open(peer: NodeId): readonly Uint8Array[] {
     const greeting: Uint8Array[] = [];
     this.close(peer);

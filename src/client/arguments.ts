@@ -133,7 +133,7 @@ export function checkLockName(name: string): void {
 }
 
 /** A copy of the grant that a write names. @throws QuorateError if it is none: null would drop the condition. */
-export function grantIn({ ifHeld }: { readonly ifHeld?: LockGrant | undefined }): LockGrant | undefined {
+export function checkedGrant({ ifHeld }: { readonly ifHeld?: LockGrant | undefined }): LockGrant | undefined {
   if (ifHeld === undefined) return undefined;
   if (!Number.isSafeInteger(ifHeld?.fence))
     throw new QuorateError(failure('invalid_argument', 'ifHeld must have the name of a lock, and its fence as a number'));

@@ -47,7 +47,7 @@ export interface Detector {
   evidence(peer: NodeId): LinkEvidence | undefined;
   /** The silence of a peer that is not up, counting only time in which this node listened. */
   silenceMs(peer: NodeId, nowMs: number): number;
-  /** True if the peer counts as heard. This node's row reports it. */
+  /** True if the peer counts as heard. This node's advert reports it. */
   isHeard(peer: NodeId, nowMs: number): boolean;
   /**
    * True if frames from the peer arrived within three heartbeats, stretched by this node's own slowness, even over a

@@ -26,7 +26,7 @@ export interface LinkDetectorOptions {
 /**
  * The failure detector for up to 64 nodes, which all hear each other (beyond that: `Swim`). It watches each link by
  * itself (phi-accrual). When a link is lost, three other nodes probe the peer. If one succeeds, the link is broken and
- * not the node (`isReachedByOthers`). It accuses links, never nodes: only the rows of all nodes together show that a
+ * not the node (`isReachedByOthers`). It accuses links, never nodes: only the adverts of all nodes together show that a
  * node is down.
  */
 export class LinkDetector implements Detector {

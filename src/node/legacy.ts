@@ -1,6 +1,6 @@
 import type { NodeConfig } from './node-config.ts';
 
-/** A node ticks five times in a heartbeat, and its peers take a row of links for stale after a second. */
+/** A node ticks five times in a heartbeat, and its peers take an advert of links for stale after a second. */
 const maxHeartbeatMs = 2000;
 
 /** @deprecated Release 0.1.0 took heartbeats of up to a minute. Such a node starts with the longest one that works. */

@@ -2,9 +2,9 @@ import type { NodeId } from '../core/ids.ts';
 import type { Matrix } from './matrix.ts';
 
 /**
- * Tells which peers don't hear this node. Their rows aren't enough for that: a peer also leaves out a link that it
+ * Tells which peers don't hear this node. Their adverts aren't enough for that: a peer also leaves out a link that it
  * holds down for flapping, and a node that was cut off has not seen those losses. An answer to a probe proves that the
- * peer hears this node, for as long as a row would be fresh.
+ * peer hears this node, for as long as an advert would be fresh.
  */
 export class Hearing {
   readonly #self: NodeId;
@@ -16,7 +16,7 @@ export class Hearing {
     this.#matrix = matrix;
   }
 
-  /** The peers whose rows say that they don't hear this node. They are worth a probe. */
+  /** The peers whose adverts say that they don't hear this node. They are worth a probe. */
   doubters(peers: readonly NodeId[], nowMs: number): readonly NodeId[] {
     return peers.filter((peer) => this.#matrix.isFresh(peer, nowMs) && !this.#matrix.names(peer, this.#self));
   }

@@ -4,7 +4,7 @@ import type { SplitClass, View } from './classify.ts';
 export type PartitionState = 'healthy' | 'suspect' | 'majority' | 'minority' | 'no_quorum' | 'healing';
 
 /**
- * How long a view must last before it counts: three rows at the fast pace, and as much again for their delivery. It
+ * How long a view must last before it counts: three adverts at the fast pace, and as much again for their delivery. It
  * evicts no node, so a quick decision is harmless.
  */
 const stableAfterMs = 300;

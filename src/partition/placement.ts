@@ -12,12 +12,12 @@ import type { ReachGraph } from './reach-graph.ts';
  */
 
 /**
- * False if the candidate's fresh row reports that it doesn't hear a majority; its pre-vote is then rejected. Without a
- * fresh row the candidate may lead. The candidate judges by its own configuration. Judged by an older one here, it
+ * False if the candidate's fresh advert reports that it doesn't hear a majority; its pre-vote is then rejected. Without
+ * a fresh advert the candidate may lead. The candidate judges by its own configuration. Judged by an older one here, it
  * might never be electable, and no other node might be either.
  */
 export const mayLead = (candidate: NodeId, matrix: Matrix, nowMs: number): boolean =>
-  !matrix.isFresh(candidate, nowMs) || matrix.row(candidate)?.electable !== false;
+  !matrix.isFresh(candidate, nowMs) || matrix.advert(candidate)?.electable !== false;
 
 /** True if the leader is not known to be connected both ways with a majority. */
 export const isMisplaced = (leader: NodeId, voters: readonly NodeId[], graph: ReachGraph): boolean =>
@@ -93,7 +93,7 @@ export class LeaderPlace {
 
   /**
    * Advice for this node, the leader, in a stable split. `hasQuorum` counts all voters except those that are not heard
-   * or report not to hear this node. A voter without a row may be new. It needs this leader to learn that it is a
+   * or report not to hear this node. A voter without an advert may be new. It needs this leader to learn that it is a
    * member.
    */
   advise(

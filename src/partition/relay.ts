@@ -16,7 +16,7 @@ const relayedBytes = { perSecond: 1024 * 1024, burst: 256 * 1024 };
  */
 export function relayFor(from: NodeId, to: NodeId, graph: ReachGraph, matrix: Matrix): NodeId | undefined {
   if (graph.isUp(from, to)) return undefined;
-  const score = (node: NodeId): number => matrix.row(node)?.score ?? 0;
+  const score = (node: NodeId): number => matrix.advert(node)?.score ?? 0;
   const follows = (node: NodeId): number => Number(node < to);
   return graph
     .neighbours(from)

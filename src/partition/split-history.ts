@@ -2,7 +2,7 @@ import type { LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
 import type { SplitClass } from './classify.ts';
 import type { HealReport } from './heal/heal-report.ts';
 import type { PartitionState } from './partition-state.ts';
-import { isSameList, type Row } from './row.ts';
+import { isSameList, type Advert } from './advert.ts';
 
 /** Limits of remembered splits, and of events in each. The first events are kept, the rest are only counted. */
 const maxSplits = 100;
@@ -11,8 +11,8 @@ const maxHappenings = 2000;
 /** How long the links of a returning node may take. If some are missing for longer, that is a split of its own kind. */
 const returnMs = 10_000;
 
-/** Rows that may be lost with a connection, although their node was paused and sent no others. */
-const maxRowsInFlight = 2;
+/** Adverts that may be lost with a connection, although their node was paused and sent no others. */
+const maxAdvertsInFlight = 2;
 
 /** An event during a split, as one node saw it. Times are Unix milliseconds by that node's clock. */
 type Happening =
@@ -110,12 +110,12 @@ export class SplitHistory {
   }
 
   /**
-   * A lost node is heard again, with this row. If it has sent rows meanwhile, and has nothing to heal, then it has
-   * heard this node all the time. So the split was one-way, which this side could not see while it lasted.
+   * A lost node is heard again, with this advert. If it has sent adverts meanwhile, and has nothing to heal, then it
+   * has heard this node all the time. So the split was one-way, which this side could not see while it lasted.
    */
-  onReturn(row: Row, before: Row): void {
+  onReturn(advert: Advert, before: Advert): void {
     const split = this.#open;
-    const hasListened = row.boot === before.boot && row.seq - before.seq > maxRowsInFlight && !row.healing;
+    const hasListened = advert.boot === before.boot && advert.seq - before.seq > maxAdvertsInFlight && !advert.healing;
     if (hasListened && (split?.class === 'node-loss' || split?.class === 'complete')) split.class = 'simplex';
   }
 
@@ -135,9 +135,9 @@ export class SplitHistory {
     else split.omitted++;
   }
 
-  /** Notes the links that a row has lost or regained since its node heard `before`. */
-  noteEdges({ node, heard }: Row, before: readonly NodeId[], atMs: number): void {
-    // Most rows repeat the last one.
+  /** Notes the links that an advert has lost or regained since its node heard `before`. */
+  noteEdges({ node, heard }: Advert, before: readonly NodeId[], atMs: number): void {
+    // Most adverts repeat the last one.
     if (this.open === undefined || isSameList(heard, before)) return;
     for (const peer of before) if (!heard.includes(peer)) this.note({ kind: 'edge', node, peer, heard: false }, atMs);
     for (const peer of heard) if (!before.includes(peer)) this.note({ kind: 'edge', node, peer, heard: true }, atMs);

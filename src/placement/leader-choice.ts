@@ -27,7 +27,7 @@ export function orderOfCandidates(
 /** A voter as this node sees it now. */
 export interface SeenVoter extends Contender {
   readonly isHeard: boolean;
-  /** From its row: 0 (healthy) to 8. */
+  /** From its advert: 0 (healthy) to 8. */
   readonly score: number;
   /** Number of voters with which it is connected both ways. */
   readonly reach: number;

@@ -15,7 +15,7 @@ import { defaultQueue, historyItem, type ParentLink, type Task } from '../tasks/
 import { enqueue } from '../tasks/transitions.ts';
 import { raceBounds } from './bounds.ts';
 import { flawOfAgreement } from './input-rules.ts';
-import { accepted, type CommandOutcome, lackOfRoom, type Machine, refused, unknownQueue } from './machine.ts';
+import { accepted, type CommandOutcome, lackOfRoom, type ApplyContext, refused, unknownQueue } from './apply-context.ts';
 import { RowNumbers } from './row-rules.ts';
 import { TaskMaker } from './task-maker.ts';
 import type { Submission } from './work-fields.ts';
@@ -29,7 +29,7 @@ interface Parentage {
   readonly turnTs: number;
 }
 
-type Routing = Pick<Machine, 'queues' | 'rules' | 'tasks'>;
+type Routing = Pick<ApplyContext, 'queues' | 'rules' | 'tasks'>;
 
 /** The queue of a submission that names none: that of the first rule that fits, or `default`. */
 export function routeOf({ queues, rules, tasks }: Routing, task: Routed): { readonly queue: string; readonly rule: string | undefined } {
@@ -46,56 +46,64 @@ export function routeOf({ queues, rules, tasks }: Routing, task: Routed): { read
  * Adds the submitted tasks that don't exist yet: all of them, or none. Returns the rejection, or the new tasks. An id
  * can't be reused for another body while the task, or its purged id, is remembered.
  */
-export function admit(machine: Machine, submissions: readonly Numbered[], parentage?: Parentage): CommandOutcome | readonly StoredTask[] {
-  const runs = plan(machine, submissions, parentage);
-  return 'ok' in runs ? runs : add(machine, runs);
+export function admit(
+  context: ApplyContext,
+  submissions: readonly Numbered[],
+  parentage?: Parentage,
+): CommandOutcome | readonly StoredTask[] {
+  const runs = plan(context, submissions, parentage);
+  return 'ok' in runs ? runs : add(context, runs);
 }
 
 /**
  * Adds tasks for work that was admitted before, all of them or none: removed tasks under their ids, or the runners of a
  * race. As for any retry, a full queue is no obstacle.
  */
-export function readmit(machine: Machine, submissions: readonly Numbered[], parentage?: Parentage): CommandOutcome | readonly StoredTask[] {
-  const { tasks } = machine;
-  const maker = new TaskMaker(machine, tasks.nextPlace(machine.index));
+export function readmit(
+  context: ApplyContext,
+  submissions: readonly Numbered[],
+  parentage?: Parentage,
+): CommandOutcome | readonly StoredTask[] {
+  const { tasks } = context;
+  const maker = new TaskMaker(context, tasks.nextPlace(context.index));
   const added = new Map<TaskId, StoredTask>();
   const find = (id: TaskId): Task | undefined => tasks.get(id) ?? added.get(id);
   for (const submission of submissions) {
     if (find(submission.task) !== undefined) return refused('id_conflict', `the task id ${submission.task} stands for another task`);
-    const task = planned(machine, submission, submission.row, maker, find);
+    const task = planned(context, submission, submission.row, maker, find);
     if ('ok' in task) return task;
     added.set(task.id, parentage === undefined ? task : asChild(task, parentage));
   }
   const runs = streaksOf(added.values(), areSiblings);
-  const lack = lackOfRoom(machine, runs) ?? lackOfEdges(machine, runs);
+  const lack = lackOfRoom(context, runs) ?? lackOfEdges(context, runs);
   if (lack !== undefined) return lack;
   for (const id of added.keys()) tasks.forgetPurged(id);
-  for (const run of runs) enqueue(machine, run);
+  for (const run of runs) enqueue(context, run);
   return [...added.values()];
 }
 
 /** The queue in which the task would be now, or why the task is not valid. Room is not checked. */
-export function queueFor(machine: Machine, submission: Submission): CommandOutcome | string {
-  const task = planned(machine, submission, undefined, new TaskMaker(machine), (id) => machine.tasks.get(id));
+export function queueFor(context: ApplyContext, submission: Submission): CommandOutcome | string {
+  const task = planned(context, submission, undefined, new TaskMaker(context), (id) => context.tasks.get(id));
   return 'ok' in task ? task : task.queue;
 }
 
 /** Adds a task that the cluster has promised to add, also beyond its limits. `default` replaces a deleted queue. */
-export function admitPromised(machine: Machine, submission: Submission, parentage: Parentage): void {
-  const { tasks, queues, index } = machine;
+export function admitPromised(context: ApplyContext, submission: Submission, parentage: Parentage): void {
+  const { tasks, queues, index } = context;
   const queue = defined(queues.get(submission.queue ?? defaultQueue) ?? queues.get(defaultQueue), 'the default queue exists');
-  enqueue(machine, [asChild(new TaskMaker(machine, tasks.nextPlace(index)).make(submission, queue), parentage)]);
+  enqueue(context, [asChild(new TaskMaker(context, tasks.nextPlace(index)).make(submission, queue), parentage)]);
 }
 
 /** Gives each submission its own outcome. Usually all are welcome, and enter as runs. */
-export function admitEach(machine: Machine, submissions: readonly Submission[]): readonly CommandOutcome[] {
-  const runs = plan(machine, submissions);
+export function admitEach(context: ApplyContext, submissions: readonly Submission[]): readonly CommandOutcome[] {
+  const runs = plan(context, submissions);
   // Only tasks that are tied to each other may exceed the burst of an intake.
-  const isMetered = ([task]: Run): boolean => machine.queues.of(task).settings.intake !== undefined;
-  if (submissions.length > 1 && ('ok' in runs || runs.some(isMetered))) return submissions.flatMap((one) => admitEach(machine, [one]));
+  const isMetered = ([task]: Run): boolean => context.queues.of(task).settings.intake !== undefined;
+  if (submissions.length > 1 && ('ok' in runs || runs.some(isMetered))) return submissions.flatMap((one) => admitEach(context, [one]));
   if ('ok' in runs) return [runs];
-  const { tasks } = machine;
-  const added = add(machine, runs);
+  const { tasks } = context;
+  const added = add(context, runs);
   let next = 0;
   return submissions.map(({ task }) => {
     const created = added[next]?.id === task;
@@ -105,9 +113,9 @@ export function admitEach(machine: Machine, submissions: readonly Submission[]):
 }
 
 /** The new tasks among the submitted ones, or why not all can be added. Changes nothing. */
-function plan(machine: Machine, submissions: readonly Numbered[], parentage?: Parentage): CommandOutcome | readonly Run[] {
-  const { tasks } = machine;
-  const maker = new TaskMaker(machine, tasks.nextPlace(machine.index));
+function plan(context: ApplyContext, submissions: readonly Numbered[], parentage?: Parentage): CommandOutcome | readonly Run[] {
+  const { tasks } = context;
+  const maker = new TaskMaker(context, tasks.nextPlace(context.index));
   const added = new Map<TaskId, StoredTask>();
   const find = (id: TaskId): Task | undefined => tasks.get(id) ?? added.get(id);
   let rows: RowNumbers | undefined;
@@ -115,8 +123,8 @@ function plan(machine: Machine, submissions: readonly Numbered[], parentage?: Pa
     const known = find(submission.task) ?? tasks.purged(submission.task);
     if (known === undefined) {
       const batch = submission.options?.batch;
-      const row = batch === undefined ? undefined : (submission.row ?? (rows ??= new RowNumbers(machine)).next(batch));
-      const task = typeof row === 'object' ? row : planned(machine, submission, row, maker, find);
+      const row = batch === undefined ? undefined : (submission.row ?? (rows ??= new RowNumbers(context)).next(batch));
+      const task = typeof row === 'object' ? row : planned(context, submission, row, maker, find);
       if ('ok' in task) return task;
       added.set(task.id, parentage === undefined ? task : asChild(task, parentage));
     } else if (known.digest !== submission.digest) {
@@ -125,7 +133,7 @@ function plan(machine: Machine, submissions: readonly Numbered[], parentage?: Pa
     }
   }
   const runs = streaksOf(added.values(), areSiblings);
-  return runs.length === 0 ? runs : (lackOfRoom(machine, runs) ?? lackOfEdges(machine, runs) ?? lackInQueues(machine, runs) ?? runs);
+  return runs.length === 0 ? runs : (lackOfRoom(context, runs) ?? lackOfEdges(context, runs) ?? lackInQueues(context, runs) ?? runs);
 }
 
 function asChild(task: StoredTask, { link, turnTs }: Parentage): StoredTask {
@@ -134,15 +142,15 @@ function asChild(task: StoredTask, { link, turnTs }: Parentage): StoredTask {
   return task.with({ extras, signature: signatureWith(task, extras), notBeforeTs });
 }
 
-function add(machine: Machine, runs: readonly Run[]): readonly StoredTask[] {
+function add(context: ApplyContext, runs: readonly Run[]): readonly StoredTask[] {
   const added: StoredTask[] = [];
   for (const run of runs) {
-    const queue = machine.queues.of(run[0]);
+    const queue = context.queues.of(run[0]);
     for (const task of run) {
-      if (queue.settings.intake !== undefined) queue.intakeUs = afterTaking(queue.settings.intake, queue.intakeUs, machine.ts);
+      if (queue.settings.intake !== undefined) queue.intakeUs = afterTaking(queue.settings.intake, queue.intakeUs, context.ts);
       added.push(task);
     }
-    enqueue(machine, run);
+    enqueue(context, run);
   }
   return added;
 }
@@ -154,7 +162,7 @@ export function swarmConflict({ name, settings: { swarm } }: Queue, task: Submis
 }
 
 /** The rejection of a task that would expire before it may start. */
-export function timeConflict({ version }: Machine, { delayMs, deadlineMs = Infinity }: Submission): CommandOutcome | undefined {
+export function timeConflict({ version }: ApplyContext, { delayMs, deadlineMs = Infinity }: Submission): CommandOutcome | undefined {
   if (version < versionWith.delayBeforeDeadline || delayMs < deadlineMs) return undefined;
   const times = `its delay is ${spanText(delayMs)}, and its deadline ${spanText(deadlineMs)}, both from the submission`;
   return refused('invalid_argument', `the task would expire before it starts: ${times}; give a later deadline, or an attempt timeout`);
@@ -179,18 +187,18 @@ export function raceConflict({ task, requires, options }: Submission): CommandOu
 
 /** The task as it would be added, or why it can't be. */
 function planned(
-  machine: Machine,
+  context: ApplyContext,
   given: Submission,
   row: number | undefined,
   maker: TaskMaker,
   find: (id: TaskId) => Task | undefined,
 ): StoredTask | CommandOutcome {
-  const submission = given.type === landingType && machine.version >= versionWith.landings ? asLanding(machine, given) : given;
+  const submission = given.type === landingType && context.version >= versionWith.landings ? asLanding(context, given) : given;
   if ('ok' in submission) return submission;
-  const name = submission.queue ?? routeOf(machine, submission).queue;
-  const queue = machine.queues.get(name);
+  const name = submission.queue ?? routeOf(context, submission).queue;
+  const queue = context.queues.get(name);
   if (queue === undefined) return unknownQueue(name);
-  const conflict = swarmConflict(queue, submission) ?? timeConflict(machine, submission) ?? raceConflict(submission);
+  const conflict = swarmConflict(queue, submission) ?? timeConflict(context, submission) ?? raceConflict(submission);
   if (conflict !== undefined) return conflict;
   const task = maker.make(submission, queue, row);
   const after = task.extras?.after;
@@ -198,23 +206,23 @@ function planned(
   const waitsFor: TaskId[] = [];
   for (const id of after) {
     const before = find(id);
-    if (before === undefined) return refused('unknown_task', `${task.id} is to run after ${id}, but ${absenceOf(machine, id)}`);
+    if (before === undefined) return refused('unknown_task', `${task.id} is to run after ${id}, but ${absenceOf(context, id)}`);
     // The command cancels it right afterwards, if that is what a failure means.
     if (!isDecidedBy(task, before) || (before.state !== 'succeeded' && task.extras?.afterFailure === 'cancel')) waitsFor.push(id);
   }
   const state = waitsFor.length > 0 ? 'blocked' : task.state;
-  return task.with({ extras: { ...task.extras, waitsFor }, state, history: [historyItem(machine, state, undefined, undefined)] });
+  return task.with({ extras: { ...task.extras, waitsFor }, state, history: [historyItem(context, state, undefined, undefined)] });
 }
 
 /** A removed task can't be submitted again while its id is remembered. */
-function absenceOf({ version, tasks }: Machine, id: TaskId): string {
+function absenceOf({ version, tasks }: ApplyContext, id: TaskId): string {
   const purged = version < versionWith.removedPredecessors ? undefined : tasks.purged(id);
   return purged === undefined
     ? 'there is no such task; submit that first'
     : `that ended as ${purged.state} and was removed; leave it out, or submit it under a new id`;
 }
 
-function lackOfEdges({ tasks, limits }: Machine, runs: readonly Run[]): CommandOutcome | undefined {
+function lackOfEdges({ tasks, limits }: ApplyContext, runs: readonly Run[]): CommandOutcome | undefined {
   const edges = runs.reduce((sum, [{ extras }]) => sum + (extras?.after?.length ?? 0), 0);
   if (edges > 0 && tasks.graph.size + edges > limits.maxEdges)
     return refused('overloaded', `unfinished tasks name ${limits.maxEdges} others in after, which is the limit`);
@@ -225,16 +233,16 @@ function lackOfEdges({ tasks, limits }: Machine, runs: readonly Run[]): CommandO
 const childrenShare = 2;
 
 /** Why a queue can't take its part of the tasks now. */
-function lackInQueues(machine: Machine, runs: readonly Run[]): CommandOutcome | undefined {
-  if (machine.version < versionWith.queues) return undefined;
+function lackInQueues(context: ApplyContext, runs: readonly Run[]): CommandOutcome | undefined {
+  if (context.version < versionWith.queues) return undefined;
   const counts = new Map<Queue, number>();
   for (const run of runs) {
     const [task] = run;
-    const queue = machine.queues.of(task);
+    const queue = context.queues.of(task);
     counts.set(queue, (counts.get(queue) ?? 0) + run.length);
   }
   for (const [queue, count] of counts) {
-    const lack = lackInQueue(machine, queue, count, runs[0]?.[0].extras?.parent === undefined ? 1 : childrenShare);
+    const lack = lackInQueue(context, queue, count, runs[0]?.[0].extras?.parent === undefined ? 1 : childrenShare);
     if (lack !== undefined) return lack;
   }
   return undefined;
@@ -242,7 +250,7 @@ function lackInQueues(machine: Machine, runs: readonly Run[]): CommandOutcome | 
 
 /** Why a queue can't take so many tasks together at `ts`. */
 export function lackInQueue(
-  { tasks, ts }: Pick<Machine, 'tasks' | 'ts'>,
+  { tasks, ts }: Pick<ApplyContext, 'tasks' | 'ts'>,
   queue: Queue,
   count: number,
   share = 1,
@@ -262,14 +270,17 @@ export function lackInQueue(
 }
 
 /** Holds for a landing whichever command submits it, and so also for one that is written by hand. */
-function asLanding(machine: Machine, submission: Submission): Submission | CommandOutcome {
+function asLanding(context: ApplyContext, submission: Submission): Submission | CommandOutcome {
   return (
-    landingRefusal(machine, submission) ?? { ...submission, requires: [...new Set([...submission.requires, landingCapabilities.any])] }
+    landingRefusal(context, submission) ?? { ...submission, requires: [...new Set([...submission.requires, landingCapabilities.any])] }
   );
 }
 
 /** Undefined unless the task is a landing, and the command's token may not start one. */
-export function landingRefusal({ tokens, version, by = '' }: Machine, { type }: { readonly type: string }): CommandOutcome | undefined {
+export function landingRefusal(
+  { tokens, version, by = '' }: ApplyContext,
+  { type }: { readonly type: string },
+): CommandOutcome | undefined {
   const scopes = type === landingType && version >= versionWith.landings ? tokens.get(by)?.scopes : undefined;
   if (scopes === undefined || scopes.includes('approve') || scopes.includes('admin')) return undefined;
   return refused('forbidden', `a landing needs the scope approve; token ${by} has ${scopes.join(', ')}`);

@@ -3,14 +3,14 @@ import { dueCleanUps } from '../tasks/clean-ups.ts';
 import { amended } from '../tasks/logbook.ts';
 import { logbookOf, maxTasksPerCommand, type Task } from '../tasks/task.ts';
 import { admitPromised } from './admission.ts';
-import { type CommandOutcome, type Machine, refused } from './machine.ts';
+import { type CommandOutcome, type ApplyContext, refused } from './apply-context.ts';
 import { readSubmissionText } from './work-fields.ts';
 
 // How a `Tick` submits the clean-up tasks of cancelled and expired tasks (docs/decisions/0073-clean-up-tasks.md).
 
 /** Submits the clean-up tasks that are due, as many as one command may. The newest of a task comes first. */
-export function submitCleanUps(machine: Machine): void {
-  const { tasks, limits, index, ts } = machine;
+export function submitCleanUps(context: ApplyContext): void {
+  const { tasks, limits, index, ts } = context;
   for (let moved = 0; moved < limits.maxMovesPerTick && tasks.nextPlace(index) + stepLimits.cleanUps <= maxTasksPerCommand; ) {
     const task = tasks.nextOwing;
     if (task === undefined) return;
@@ -20,7 +20,7 @@ export function submitCleanUps(machine: Machine): void {
     for (const cleanUp of due.toReversed()) {
       const submission = readSubmissionText(cleanUp.submission);
       if ((tasks.get(submission.task) ?? tasks.purged(submission.task)) === undefined)
-        admitPromised(machine, submission, { link, turnTs: ts });
+        admitPromised(context, submission, { link, turnTs: ts });
     }
     const cleanUps = logbookOf(task).cleanUps.map((each) => ({
       step: each.step,

@@ -2,7 +2,7 @@ import type { AgentId } from '../core/ids.ts';
 import { textHash } from '../tasks/text-hash.ts';
 import { type Columns, columnsOf } from './columns.ts';
 import type { BatchFacts, CellNames, CommandFacts, Growth, JsonInput } from './facts.ts';
-import type { Machine, CommandOutcome } from './machine.ts';
+import type { ApplyContext, CommandOutcome } from './apply-context.ts';
 import { constant, type Field, type Fields, Flaw, group, type ValuesOf } from './field.ts';
 import type { StepTables } from './steps.ts';
 import type { Subject } from './subject.ts';
@@ -28,9 +28,9 @@ interface Description<Op extends string, F extends Fields> extends CommandFacts<
    * Executes the command. Every command has a result, and a rejected one has changed nothing. Must use nothing but its
    * arguments.
    */
-  apply(machine: Machine, command: ValuesOf<Named<Op, F>>): CommandOutcome;
+  apply(context: ApplyContext, command: ValuesOf<Named<Op, F>>): CommandOutcome;
   /** Executes the commands of a batch, with the same effect and outcomes as `apply` for one after the other. */
-  applyRun?(machine: Machine, commands: readonly ValuesOf<Named<Op, F>>[]): readonly CommandOutcome[];
+  applyRun?(context: ApplyContext, commands: readonly ValuesOf<Named<Op, F>>[]): readonly CommandOutcome[];
 }
 
 /** The `CommandFacts` in one form, whether the description has a word, a function or nothing. */
@@ -73,8 +73,8 @@ export interface CommandType<Op extends string = string, Command extends object 
   readonly columns: Columns<Command>;
   /** Equal for two copies of the same request. */
   fingerprint(command: Command): string;
-  apply(machine: Machine, command: Command): CommandOutcome;
-  applyRun(machine: Machine, commands: readonly Command[]): readonly CommandOutcome[];
+  apply(context: ApplyContext, command: Command): CommandOutcome;
+  applyRun(context: ApplyContext, commands: readonly Command[]): readonly CommandOutcome[];
 }
 
 /** Describes a command in one place. Its codec, limits, rights, cost and effect follow from the description. */
@@ -113,8 +113,8 @@ export function command<Op extends string, F extends Fields>(description: Descri
       const essence = description.essence === undefined ? (written.length === 1 ? written[0] : written) : description.essence(given);
       return `${op}:${textHash(JSON.stringify(essence))}`;
     },
-    apply: (machine, given) => description.apply(machine, given),
-    applyRun: (machine, run) => description.applyRun?.(machine, run) ?? run.map((given) => description.apply(machine, given)),
+    apply: (context, given) => description.apply(context, given),
+    applyRun: (context, run) => description.applyRun?.(context, run) ?? run.map((given) => description.apply(context, given)),
   };
 }
 

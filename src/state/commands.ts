@@ -25,7 +25,7 @@ import { waitTask } from './commands/wait-task.ts';
 import { extendAttempts } from './commands/extend-attempts.ts';
 import { wakeAgent } from './commands/wake-agent.ts';
 import type { CellNames, CommandSender, Growth, JsonInput } from './facts.ts';
-import type { Machine, CommandOutcome } from './machine.ts';
+import type { ApplyContext, CommandOutcome } from './apply-context.ts';
 import { batchCodec, type BatchOf } from './batch.ts';
 import type { CommandCodec, CommandType } from './command.ts';
 import { agentsDown } from './commands/agents-down.ts';
@@ -311,11 +311,11 @@ export function isLeadersCommand(command: Command, version: number): boolean {
 }
 
 /** Executes one command. Every command has a result; a rejected one changes nothing but the list of orphans. */
-export const execute = (machine: Machine, command: SingleCommand): CommandOutcome => typeOf(command).apply(machine, command);
+export const execute = (context: ApplyContext, command: SingleCommand): CommandOutcome => typeOf(command).apply(context, command);
 
 /** Executes commands of one kind, one after the other. */
-export const executeRun = (machine: Machine, run: readonly SingleCommand[]): readonly CommandOutcome[] =>
-  run[0] === undefined ? [] : typeOf(run[0]).applyRun(machine, run);
+export const executeRun = (context: ApplyContext, run: readonly SingleCommand[]): readonly CommandOutcome[] =>
+  run[0] === undefined ? [] : typeOf(run[0]).applyRun(context, run);
 
 /** Equal for two copies of the same request. */
 export const fingerprint = (command: SingleCommand): string => typeOf(command).fingerprint(command);

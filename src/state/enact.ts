@@ -2,7 +2,7 @@ import { isTaskId, type LogIndex, taskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
 import type { Decision } from './decisions.ts';
-import { accepted, type CommandOutcome, type Machine, refused, unknownTask, wrongState } from './machine.ts';
+import { accepted, type CommandOutcome, type ApplyContext, refused, unknownTask, wrongState } from './apply-context.ts';
 import { keyLength, maxOpenings } from './bounds.ts';
 import { isPlain } from './secrets.ts';
 import { isTerminal } from '../tasks/task.ts';
@@ -25,17 +25,17 @@ const unlockMs = { usual: 60_000, most: 3_600_000 };
  * Carries out an approved action once. If it is rejected, nothing has changed, and it may be tried again until it
  * expires.
  */
-export function enact(machine: Machine, command: GuardedCommand): CommandOutcome {
-  const { decisions, index, ts } = machine;
+export function enact(context: ApplyContext, command: GuardedCommand): CommandOutcome {
+  const { decisions, index, ts } = context;
   const { payload: _payload, notAfterMs: _notAfterMs, ...approved } = command;
   const known = decisions.get(approved.proposal, approved.subject);
   if (known !== undefined) return accepted({ kind: 'decision', index: known.index });
-  const deed = deedOf(machine, command);
+  const deed = deedOf(context, command);
   if (typeof deed !== 'function') return deed;
   deed();
   decisions.add({ ...approved, index, ts }, approved.epoch);
   const { kind: decided, subject, proposal, epoch } = approved;
-  machine.events.push({ kind: 'decision', index, ts, proposal, decided, subject, epoch });
+  context.events.push({ kind: 'decision', index, ts, proposal, decided, subject, epoch });
   return accepted({ kind: 'decision', index });
 }
 
@@ -46,21 +46,21 @@ type Deed = () => void;
  * Returns the function that carries out a new decision, or the reason why it can't be carried out. Changes nothing by
  * itself, so that a leader can check a decision before it enters the log.
  */
-export function deedOf(machine: Machine, { payload, notAfterMs, ...approved }: GuardedCommand): Deed | CommandOutcome {
-  const { decisions, ts } = machine;
+export function deedOf(context: ApplyContext, { payload, notAfterMs, ...approved }: GuardedCommand): Deed | CommandOutcome {
+  const { decisions, ts } = context;
   const { kind, subject } = approved;
   if (decisions.isForgotten(approved))
     return refused('already_completed', 'the decision is too old: whether it was already carried out is no longer known');
   if (ts > notAfterMs) return refused('wrong_state', `the decision expired ${ts - notAfterMs} ms ago; vote again`);
-  if (kind === 'task-approve' && machine.version >= versionWith.approvals)
-    return approveTask(machine, restOf(subject, 'task:'), payload, approved.proposal);
+  if (kind === 'task-approve' && context.version >= versionWith.approvals)
+    return approveTask(context, restOf(subject, 'task:'), payload, approved.proposal);
   switch (kind) {
     case 'deployment-approve':
       return () => {};
     case 'secret-unlock':
-      return unlock(machine, restOf(subject, 'secret:'), payload, approved.proposal);
+      return unlock(context, restOf(subject, 'secret:'), payload, approved.proposal);
     case 'force':
-      return endTask(machine, restOf(subject, 'end-task:'), payload);
+      return endTask(context, restOf(subject, 'end-task:'), payload);
     default:
       return refused('invalid_argument', `the log doesn't carry out decisions of the kind ${kind}`);
   }
@@ -68,7 +68,7 @@ export function deedOf(machine: Machine, { payload, notAfterMs, ...approved }: G
 
 const restOf = (subject: string, prefix: string): string => (subject.startsWith(prefix) ? subject.slice(prefix.length) : '');
 
-function unlock({ version, secrets, ts }: Machine, name: string, payload: string, proposal: string): Deed | CommandOutcome {
+function unlock({ version, secrets, ts }: ApplyContext, name: string, payload: string, proposal: string): Deed | CommandOutcome {
   // A state from a dishonest leader may have a secret without a name, which would answer to every malformed subject.
   const secret = name === '' ? undefined : secrets.get(name);
   if (secret === undefined) return refused('not_found', `there is no secret ${JSON.stringify(name)}; the subject is secret:NAME`);
@@ -135,21 +135,21 @@ const isTextOrNone = (value: unknown): value is string | undefined => value === 
 
 const isCount = (value: unknown): value is number => typeof value === 'number' && Number.isSafeInteger(value) && value >= 1;
 
-function approveTask(machine: Machine, id: string, payload: string, proposal: string): Deed | CommandOutcome {
-  const task = isTaskId(id) ? machine.tasks.record(taskId(id)) : undefined;
+function approveTask(context: ApplyContext, id: string, payload: string, proposal: string): Deed | CommandOutcome {
+  const task = isTaskId(id) ? context.tasks.record(taskId(id)) : undefined;
   if (task === undefined) return unknownTask(id);
   if (task.state !== 'blocked' || task.extras?.asked === undefined) return wrongState(task);
   const wanted = approvalPayload(task);
   if (payload !== wanted) return refused('version_mismatch', `the payload must be ${wanted}; vote again`);
-  return () => approve(machine, task, `vote ${proposal}`);
+  return () => approve(context, task, `vote ${proposal}`);
 }
 
 /** Ends a task regardless of its holder. The holder's later commands carry a stale fence. */
-function endTask(machine: Machine, id: string, payload: string): Deed | CommandOutcome {
-  const task = isTaskId(id) ? machine.tasks.record(taskId(id)) : undefined;
+function endTask(context: ApplyContext, id: string, payload: string): Deed | CommandOutcome {
+  const task = isTaskId(id) ? context.tasks.record(taskId(id)) : undefined;
   if (task === undefined) return unknownTask(id);
   if (isTerminal(task.state)) return wrongState(task);
-  if (machine.version >= versionWith.forceByIndex && !mayForce(payload, task))
+  if (context.version >= versionWith.forceByIndex && !mayForce(payload, task))
     return refused('version_mismatch', `the taskIndex of the approval is not that of the last submission or retry of ${id}; vote again`);
-  return () => end(machine, task, 'cancelled', { cancelReason: 'client' }, 'forced');
+  return () => end(context, task, 'cancelled', { cancelReason: 'client' }, 'forced');
 }

@@ -1,5 +1,5 @@
 import type { TaskId } from '../core/ids.ts';
-import { type CommandOutcome, type Machine, refused, unknownTask } from './machine.ts';
+import { type CommandOutcome, type ApplyContext, refused, unknownTask } from './apply-context.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
 import { isWaiting } from '../tasks/task.ts';
 import { taskName, whole } from './field.ts';
@@ -16,7 +16,7 @@ export interface Holding {
 }
 
 /** The task if the fence is current, or the rejection. */
-export function heldTask({ tasks }: Machine, { task: id, fence }: Holding): StoredTask | CommandOutcome {
+export function heldTask({ tasks }: ApplyContext, { task: id, fence }: Holding): StoredTask | CommandOutcome {
   const task = tasks.record(id);
   if (task === undefined) return unknownTask(id);
   return isFenced(task, fence) ? staleFence(task) : task;

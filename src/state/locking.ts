@@ -6,7 +6,7 @@ import { lockBounds } from './bounds.ts';
 import type { CellNames } from './facts.ts';
 import { type Field, Flaw, since, text, where, whole } from './field.ts';
 import { isLockName, keptUntilTs, type Lock, lockNameRule, type Ticket } from './locks.ts';
-import { type CommandOutcome, type Machine, refused } from './machine.ts';
+import { type CommandOutcome, type ApplyContext, refused } from './apply-context.ts';
 import { isOfOldCluster } from './successor.ts';
 
 // The rules that the commands of locks and the fenced writes of keys share (docs/decisions/0100-locks.md).
@@ -44,36 +44,36 @@ export const withLock = (keys: readonly string[], held: LockGrant | undefined): 
 export const isFromBeforeRestore = ({ fence }: Ticket, index: LogIndex): boolean => fence !== undefined && isOfOldCluster(fence, index);
 
 /** Rejects the write of a former holder. */
-export function lackOfLock({ locks, index }: Machine, wanted: LockGrant | undefined): CommandOutcome | undefined {
+export function lackOfLock({ locks, index }: ApplyContext, wanted: LockGrant | undefined): CommandOutcome | undefined {
   if (wanted === undefined) return undefined;
   const holder = locks.get(wanted.name)?.tickets.find(({ fence }) => fence === wanted.fence);
   if (holder !== undefined && holder.ended === undefined && !isFromBeforeRestore(holder, index)) return undefined;
   return refused('lock_lost', `the lock ${wanted.name} is not held under fence ${wanted.fence}`);
 }
 
-export function emitTicket({ events, index, ts }: Machine, { lock, number, owner, fence }: Ticket, change: LockChange): void {
+export function emitTicket({ events, index, ts }: ApplyContext, { lock, number, owner, fence }: Ticket, change: LockChange): void {
   events.push({ kind: 'lock', index, ts, lock, number, change, owner, fence });
 }
 
-const isRevokedWaiter = ({ tokens, version }: Machine, { fence, by }: Ticket): boolean =>
+const isRevokedWaiter = ({ tokens, version }: ApplyContext, { fence, by }: Ticket): boolean =>
   fence === undefined && by !== undefined && tokens.retired.has(by) && version >= versionWith.brokenLocks;
 
 /** Removes the waiters whose tokens have ended. A holder stays, because its work may still run. */
-export function dropRevokedWaiters(machine: Machine): void {
-  for (const lock of machine.locks.all())
-    if (lock.tickets.some((ticket) => isRevokedWaiter(machine, ticket))) lineUp(machine, lock, lock.tickets);
+export function dropRevokedWaiters(context: ApplyContext): void {
+  for (const lock of context.locks.all())
+    if (lock.tickets.some((ticket) => isRevokedWaiter(context, ticket))) lineUp(context, lock, lock.tickets);
 }
 
 /** Stores a lock with these tickets, and gives each free slot to the next of them whose token has not ended. */
-export function lineUp(machine: Machine, { name, slots }: Pick<Lock, 'name' | 'slots'>, line: readonly Ticket[]): void {
-  const { locks, index, ts } = machine;
+export function lineUp(context: ApplyContext, { name, slots }: Pick<Lock, 'name' | 'slots'>, line: readonly Ticket[]): void {
+  const { locks, index, ts } = context;
   let grants = 0;
-  for (const ticket of line) if (isRevokedWaiter(machine, ticket)) emitTicket(machine, ticket, 'revoked');
-  const entitled = line.filter((ticket) => !isRevokedWaiter(machine, ticket));
+  for (const ticket of line) if (isRevokedWaiter(context, ticket)) emitTicket(context, ticket, 'revoked');
+  const entitled = line.filter((ticket) => !isRevokedWaiter(context, ticket));
   const tickets = entitled.map((ticket, place) => {
     if (place >= slots || ticket.fence !== undefined) return ticket;
     const holder = { ...ticket, fence: fenceOf(index, grants++), sinceTs: ts };
-    emitTicket(machine, holder, 'granted');
+    emitTicket(context, holder, 'granted');
     return holder;
   });
   locks.put({ name, slots, version: index, tickets });
@@ -83,13 +83,13 @@ export function lineUp(machine: Machine, { name, slots }: Pick<Lock, 'name' | 's
  * Ends tickets. All of a lock go before its slots pass on, so that no ticket that ends here is granted. A holder whose
  * `holdMs` isn't over keeps its slot.
  */
-export function endTickets(machine: Machine, ended: ReadonlySet<Ticket>, change: 'released' | 'expired'): void {
-  const isKept = (ticket: Ticket): boolean => ticket.fence !== undefined && ticket.ended !== 'broken' && machine.ts < keptUntilTs(ticket);
+export function endTickets(context: ApplyContext, ended: ReadonlySet<Ticket>, change: 'released' | 'expired'): void {
+  const isKept = (ticket: Ticket): boolean => ticket.fence !== undefined && ticket.ended !== 'broken' && context.ts < keptUntilTs(ticket);
   const remainsOf = (ticket: Ticket): readonly Ticket[] => (isKept(ticket) ? [{ ...ticket, ended: 'kept' }] : []);
-  for (const ticket of ended) emitTicket(machine, ticket, isKept(ticket) ? 'kept' : change);
-  for (const lock of new Set(Array.from(ended, (ticket) => machine.locks.lockOf(ticket))))
+  for (const ticket of ended) emitTicket(context, ticket, isKept(ticket) ? 'kept' : change);
+  for (const lock of new Set(Array.from(ended, (ticket) => context.locks.lockOf(ticket))))
     lineUp(
-      machine,
+      context,
       lock,
       lock.tickets.flatMap((ticket) => (ended.has(ticket) ? remainsOf(ticket) : ticket)),
     );

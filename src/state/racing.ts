@@ -9,7 +9,7 @@ import { become, end } from '../tasks/transitions.ts';
 import { movesOfEnd } from '../tasks/unblocking.ts';
 import { readmit } from './admission.ts';
 import { raceBounds } from './bounds.ts';
-import type { Machine } from './machine.ts';
+import type { ApplyContext } from './apply-context.ts';
 import { termsOf } from './task-maker.ts';
 import type { Submission } from './work-fields.ts';
 
@@ -19,39 +19,39 @@ import type { Submission } from './work-fields.ts';
 const name = 'race';
 
 /** Begins the races that are due, in their turn, as many as one command may. */
-export function beginRaces(machine: Machine): void {
-  const { tasks, limits, ts } = machine;
+export function beginRaces(context: ApplyContext): void {
+  const { tasks, limits, ts } = context;
   for (let moved = 0; moved < Math.min(limits.maxMovesPerTick, maxTasksPerCommand - raceBounds.maxRunners); ) {
     const race = tasks.nextRace;
     if (race?.extras?.race === undefined || race.notBeforeTs > ts) return;
-    moved += race.extras.race.length * movesOfEnd(machine, race);
-    addRunners(machine, race, dueCapabilitiesOf(race));
+    moved += race.extras.race.length * movesOfEnd(context, race);
+    addRunners(context, race, dueCapabilitiesOf(race));
   }
 }
 
-function addRunners(machine: Machine, race: StoredTask, capabilities: readonly string[]): void {
+function addRunners(context: ApplyContext, race: StoredTask, capabilities: readonly string[]): void {
   const earlier = race.extras?.runners ?? [];
-  const submissions = capabilities.map((capability, at) => runnerOf(machine, race, capability, earlier.length + at + 1));
-  const added = readmit(machine, submissions, { link: linkTo(machine, race), turnTs: race.notBeforeTs });
+  const submissions = capabilities.map((capability, at) => runnerOf(context, race, capability, earlier.length + at + 1));
+  const added = readmit(context, submissions, { link: linkTo(context, race), turnTs: race.notBeforeTs });
   if ('failure' in added) {
-    end(machine, race, 'dead', { error: `its runners were refused: ${added.failure.detail}` }, 'no_winner');
+    end(context, race, 'dead', { error: `its runners were refused: ${added.failure.detail}` }, 'no_winner');
     return;
   }
   const runners = [...earlier, ...submissions.map(({ task }) => task)];
-  const wait: OpenWait = { name, kind: 'race', names: [name], fence: 0, startedTs: machine.ts, untilTs: undefined };
+  const wait: OpenWait = { name, kind: 'race', names: [name], fence: 0, startedTs: context.ts, untilTs: undefined };
   const logbook = amended(logbookOf(race), { wait, children: runners.map((id) => ({ id, spawn: name })) });
-  become(machine, race, 'blocked', { extras: { ...race.extras, logbook, runners } }, 'racing');
+  become(context, race, 'blocked', { extras: { ...race.extras, logbook, runners } }, 'racing');
 }
 
 /** A copy of the race for one capability. Deadline, approval, budget and row stay with the race. */
-function runnerOf(machine: Machine, race: StoredTask, capability: string, number: number): Submission {
+function runnerOf(context: ApplyContext, race: StoredTask, capability: string, number: number): Submission {
   const { title, labels, correlation, traceparent, tracestate, baggage, attemptTimeoutMs, after = [] } = race.extras ?? {};
   // It names predecessors only for their results, and so none that a person has passed over while they were unfinished.
-  const ended = after.filter((id) => isTerminal(machine.tasks.get(id)?.state ?? 'pending'));
+  const ended = after.filter((id) => isTerminal(context.tasks.get(id)?.state ?? 'pending'));
   const results = ended.length > 0 && ({ after: ended, afterFailure: 'run' } as const);
   return {
     ...termsOf(race),
-    task: runnerId(machine, race, capability, number),
+    task: runnerId(context, race, capability, number),
     requires: [...race.requires, capability],
     deadlineMs: undefined,
     options: { title, labels, correlation, traceparent, tracestate, baggage, attemptTimeoutMs, ...instructionsIn(race.extras), ...results },
@@ -59,7 +59,7 @@ function runnerOf(machine: Machine, race: StoredTask, capability: string, number
 }
 
 /** Returns for example `fix.claude`. If that is taken, as after a retry, the log's index tells them apart. */
-function runnerId({ tasks, index }: Machine, { id }: StoredTask, capability: string, number: number): TaskId {
+function runnerId({ tasks, index }: ApplyContext, { id }: StoredTask, capability: string, number: number): TaskId {
   const readable = [`${id}.${capability}`, `${id}.${capability}.${index}`].filter(isTaskId).map(taskId);
   return readable.find((each) => (tasks.get(each) ?? tasks.purged(each)) === undefined) ?? taskId(`${id}.${number}.${index}`);
 }

@@ -6,13 +6,13 @@ import { versionWith } from '../core/state-rules.ts';
 import { indexOfFence } from '../tasks/task.ts';
 import { type SingleCommand, subjectOf } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
-import type { Machine } from './machine.ts';
+import type { ApplyContext } from './apply-context.ts';
 import { scheduleOfTask } from './schedules.ts';
 import { type Subject, swarmsOf, writesUpgrade } from './subject.ts';
 import { mayRead, type Token } from './tokens.ts';
 
 type Tables = Pick<
-  Machine,
+  ApplyContext,
   'tasks' | 'batches' | 'registry' | 'tokens' | 'queues' | 'seats' | 'schedules' | 'reservations' | 'index' | 'version'
 >;
 

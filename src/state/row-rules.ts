@@ -1,10 +1,10 @@
 import type { StoredBatch } from '../tasks/batches.ts';
-import { type CommandOutcome, type Machine, refused } from './machine.ts';
+import { type CommandOutcome, type ApplyContext, refused } from './apply-context.ts';
 import type { Submission } from './work-fields.ts';
 
 // When a batch takes rows, and when it is removed.
 
-type Tables = Pick<Machine, 'batches' | 'limits' | 'history'>;
+type Tables = Pick<ApplyContext, 'batches' | 'limits' | 'history'>;
 
 export const unknownBatch = (id: string): CommandOutcome => refused('not_found', `there is no batch ${id}`);
 
@@ -50,10 +50,10 @@ export function batchDueTs({ batches, limits, history }: Tables): number | undef
   return batch && (batches.size > limits.maxBatches ? 0 : batch.changedTs + Math.max(limits.batchMs, history.keepMs));
 }
 
-export function expireBatches(machine: Machine): void {
-  const { batches, limits, ts } = machine;
+export function expireBatches(context: ApplyContext): void {
+  const { batches, limits, ts } = context;
   for (let removed = 0; removed < limits.maxMovesPerTick; removed++) {
-    if (batches.longestIdle === undefined || (batchDueTs(machine) ?? Infinity) > ts) return;
+    if (batches.longestIdle === undefined || (batchDueTs(context) ?? Infinity) > ts) return;
     batches.remove(batches.longestIdle);
   }
 }

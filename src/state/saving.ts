@@ -10,7 +10,7 @@ import { become } from '../tasks/transitions.ts';
 import { recordUsage, type UsageReport } from '../tasks/usage.ts';
 import { optional, since, whole } from './field.ts';
 import { heldTask, type Holding, holding, isRefusal } from './holding.ts';
-import { accepted, type CommandOutcome, type Machine, refused, wrongState } from './machine.ts';
+import { accepted, type CommandOutcome, type ApplyContext, refused, wrongState } from './apply-context.ts';
 import { usageField } from './work-fields.ts';
 
 // The rules of all commands with which a task's holder writes into its logbook.
@@ -33,23 +33,23 @@ export const savingFacts = {
 } as const;
 
 /** The task if its holder may write, or the rejection. */
-export function writableTask(machine: Machine, held: Holding): StoredTask | CommandOutcome {
-  const task = heldTask(machine, held);
+export function writableTask(context: ApplyContext, held: Holding): StoredTask | CommandOutcome {
+  const task = heldTask(context, held);
   if (isRefusal(task)) return task;
   if (!isHeld(task.state) || task.agent === undefined) return wrongState(task);
-  if (machine.registry.get(task.agent)?.capabilities.includes(stepsCapability) === true) return task;
+  if (context.registry.get(task.agent)?.capabilities.includes(stepsCapability) === true) return task;
   return refused('invalid_argument', `agent ${task.agent} can't use steps: register it with the capability ${stepsCapability}`);
 }
 
 /** Why the task can't have this logbook, in which `what` is new. An open wait counts as its step. */
-export function lackInLogbook(machine: Machine, task: StoredTask, next: Logbook, what: string): CommandOutcome | undefined {
+export function lackInLogbook(context: ApplyContext, task: StoredTask, next: Logbook, what: string): CommandOutcome | undefined {
   const growth = next.length - logbookOf(task).length;
   if (next.steps.length + next.retries.length + Number(next.wait !== undefined) > stepLimits.steps)
     return refused('too_large', `${what} exceeds the limit of ${stepLimits.steps} steps; use a checkpoint, or spawn a detached successor`);
   if (growth <= 0) return undefined;
   if (next.length > stepLimits.length)
     return refused('too_large', `with ${what} the task has saved ${next.length} characters; the limit is ${stepLimits.length}`);
-  return hasRoomForSteps(machine, growth) ? undefined : refused('overloaded', 'the steps of unfinished tasks fill the room they have');
+  return hasRoomForSteps(context, growth) ? undefined : refused('overloaded', 'the steps of unfinished tasks fill the room they have');
 }
 
 export const stepConflict = ({ name, kind }: SavedStep): CommandOutcome =>
@@ -63,22 +63,22 @@ export const afterProgress = ({ attempt }: StoredTask, logbook: Logbook): TaskEx
 });
 
 /** Changes the extras of a held task, which has begun now at the latest. From now on it needs an agent with steps. */
-export function writeLogbook(machine: Machine, task: StoredTask, changes: TaskExtras): void {
-  if (task.state === 'assigned') become(machine, task, 'running', {}, undefined);
+export function writeLogbook(context: ApplyContext, task: StoredTask, changes: TaskExtras): void {
+  if (task.state === 'assigned') become(context, task, 'running', {}, undefined);
   // If only a release has asked for the capability, the next release or a retry would drop it.
   if (task.requires.includes(stepsCapability) && !ownNeedsOf(task).includes(stepsCapability))
-    machine.tasks.move(task, passedOn(task, undefined));
+    context.tasks.move(task, passedOn(task, undefined));
   const extras = { ...task.extras, ...changes };
-  if (task.requires.includes(stepsCapability)) return machine.tasks.move(task, { extras, signature: signatureWith(task, extras) });
+  if (task.requires.includes(stepsCapability)) return context.tasks.move(task, { extras, signature: signatureWith(task, extras) });
   const requires = [...task.requires, stepsCapability];
-  return machine.tasks.move(task, { extras, requires, signature: signatureOf(task.with({ extras, requires })) });
+  return context.tasks.move(task, { extras, requires, signature: signatureOf(task.with({ extras, requires })) });
 }
 
 /** Records the usage, and tells the holder whether to go on. */
-export function savingAccepted(machine: Machine, task: StoredTask, usage: UsageReport | undefined): CommandOutcome {
-  recordUsage(machine, task, usage, false);
+export function savingAccepted(context: ApplyContext, task: StoredTask, usage: UsageReport | undefined): CommandOutcome {
+  recordUsage(context, task, usage, false);
   return accepted({
     kind: 'saved',
-    next: task.state === 'cancelling' ? 'cancel' : isOverBudget(machine, task, machine.ts) ? 'release' : 'continue',
+    next: task.state === 'cancelling' ? 'cancel' : isOverBudget(context, task, context.ts) ? 'release' : 'continue',
   });
 }

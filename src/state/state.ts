@@ -40,7 +40,7 @@ import { deedOf, enact, type GuardedCommand } from './enact.ts';
 import { IdempotencyKeys } from './idempotency.ts';
 import { KeyValue } from './key-value.ts';
 import { Locks } from './locks.ts';
-import type { CommandOutcome, Machine } from './machine.ts';
+import type { CommandOutcome, ApplyContext } from './apply-context.ts';
 import { type EpochRecord, EpochTable, MemberTable } from './members.ts';
 import { Messages } from './messages.ts';
 import type { NotifierTable } from './notifier.ts';
@@ -106,7 +106,7 @@ export class ClusterState {
   readonly copies: Copies = new Map();
   readonly messages = new Messages();
   readonly reservations = new Reservations(() => this.#version);
-  readonly handles: Machine['handles'] = { key: undefined };
+  readonly handles: ApplyContext['handles'] = { key: undefined };
   readonly epochs = new EpochTable();
   readonly decisions: Decisions;
   #version: number;
@@ -164,10 +164,10 @@ export class ClusterState {
    */
   enact(index: LogIndex, ts: number, command: GuardedCommand, events: StateEvent[], kept: HistoryRecord[] = []): CommandResult {
     this.#advance(index, ts);
-    const machine = this.#machine(events, kept);
+    const context = this.#context(events, kept);
     const moves = this.#movesOfNext;
-    const outcome = enact(machine, command);
-    if (outcome.ok) passOnEnds(machine, moves);
+    const outcome = enact(context, command);
+    if (outcome.ok) passOnEnds(context, moves);
     return this.#resultOf(outcome);
   }
 
@@ -178,7 +178,7 @@ export class ClusterState {
 
   /** Reason why a guarded command would be rejected at present. */
   refusalOf(command: GuardedCommand): Failure | undefined {
-    const deed = deedOf(this.#machine([], []), command);
+    const deed = deedOf(this.#context([], []), command);
     return typeof deed === 'function' || deed.ok ? undefined : deed.failure;
   }
 
@@ -274,23 +274,23 @@ export class ClusterState {
     const before = events.length;
     const token = by === undefined ? undefined : this.tokens.get(by);
     // The token's own id, because histories keep it, and a decoded one may keep its whole command in memory.
-    const machine = this.#machine(events, kept, token?.id ?? by);
+    const context = this.#context(events, kept, token?.id ?? by);
     const result =
       command.op === 'Batch'
-        ? (this.#rejectionOfBatch(command, idempotencyKey) ?? this.#executeBatch(machine, command, token, owner))
-        : this.#execute(machine, command, token, this.#requestOf(command, idempotencyKey, owner));
+        ? (this.#rejectionOfBatch(command, idempotencyKey) ?? this.#executeBatch(context, command, token, owner))
+        : this.#execute(context, command, token, this.#requestOf(command, idempotencyKey, owner));
     if (by !== undefined) for (const event of events.splice(before)) events.push(merged(event, { by }));
     return result;
   }
 
-  #execute(machine: Machine, command: SingleCommand, token: Token | undefined, request: KeyedRequest | undefined): CommandResult {
+  #execute(context: ApplyContext, command: SingleCommand, token: Token | undefined, request: KeyedRequest | undefined): CommandResult {
     const first = this.#firstAnswerTo(request);
     if (first !== undefined) return first;
     const moves = command.op === 'Tick' ? maxMovesPerCommand : this.#movesOfNext;
-    const outcome = this.#beyondToken(machine, command, token) ?? execute(machine, command);
+    const outcome = this.#beyondToken(context, command, token) ?? execute(context, command);
     // The successors of a task go on in the command that ends it.
-    if (outcome.ok) passOnEnds(machine, moves);
-    return this.#conclude(machine, command, token, request, outcome);
+    if (outcome.ok) passOnEnds(context, moves);
+    return this.#conclude(context, command, token, request, outcome);
   }
 
   /**
@@ -298,24 +298,24 @@ export class ClusterState {
    * key, and none changes who may give another.
    */
   #executeBatch(
-    machine: Machine,
+    context: ApplyContext,
     { commands, idempotencyKeys }: Batch,
     token: Token | undefined,
     owner: string | undefined,
   ): CommandResult {
     const requests = idempotencyKeys && commands.map((command, at) => this.#requestOf(command, idempotencyKeys[at], owner));
     const firsts = requests?.map((request) => this.#firstAnswerTo(request));
-    const refusals = machine.by === undefined ? undefined : commands.map((command) => this.#beyondToken(machine, command, token));
+    const refusals = context.by === undefined ? undefined : commands.map((command) => this.#beyondToken(context, command, token));
     const moves = Math.min(commands.length * this.#movesOfNext, maxMovesPerBatch);
     const run = commands.filter((_, at) => (firsts?.[at] ?? refusals?.[at]) === undefined);
-    const outcomes = executeRun(machine, run);
-    if (outcomes.some(({ ok }) => ok)) passOnEnds(machine, moves);
+    const outcomes = executeRun(context, run);
+    if (outcomes.some(({ ok }) => ok)) passOnEnds(context, moves);
     let next = 0;
     const results = commands.map((command, at) => {
       const first = firsts?.[at];
       if (first !== undefined) return first;
       const outcome = refusals?.[at] ?? defined(outcomes[next++], 'each command of a run has an outcome');
-      return this.#conclude(machine, command, token, requests?.[at], outcome);
+      return this.#conclude(context, command, token, requests?.[at], outcome);
     });
     return { ok: true, index: this.#index, value: batchValueOf(commands, results) };
   }
@@ -341,7 +341,7 @@ export class ClusterState {
     return request && this.idempotency.admit(request.key, request.fingerprint, this.#index);
   }
 
-  #beyondToken({ by }: Machine, command: SingleCommand, token: Token | undefined): CommandOutcome | undefined {
+  #beyondToken({ by }: ApplyContext, command: SingleCommand, token: Token | undefined): CommandOutcome | undefined {
     if (by === undefined || by === operatorId) return undefined;
     if (token === undefined) return { ok: false, failure: failure('unauthorized', `token ${by} has expired or was revoked`) };
     const forbidden = refusalBeyond(token, () => subjectOf(command), this);
@@ -350,7 +350,7 @@ export class ClusterState {
 
   /** The result as the token may see it, which is remembered under the idempotency key. */
   #conclude(
-    { by }: Machine,
+    { by }: ApplyContext,
     command: SingleCommand,
     token: Token | undefined,
     request: KeyedRequest | undefined,
@@ -379,7 +379,7 @@ export class ClusterState {
     return { version: this.#version, index: this.#index, ts: this.#ts };
   }
 
-  #machine(events: StateEvent[], kept: HistoryRecord[], by?: string): Machine {
+  #context(events: StateEvent[], kept: HistoryRecord[], by?: string): ApplyContext {
     const { version, limits, keys, registry, tasks, sessions, idempotency, members, secrets, decisions, tokens } = this;
     return {
       version,

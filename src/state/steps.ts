@@ -1,12 +1,12 @@
 import type { AgentId } from '../core/ids.ts';
 import { movesOfLoss } from '../tasks/unblocking.ts';
-import type { Machine } from './machine.ts';
+import type { ApplyContext } from './apply-context.ts';
 
 // The time to apply a command is counted in steps of the routing rules. An entry ends at `maxRuleSteps`, because every
 // node applies it without a pause.
 
 /** The part of the state that says what a command costs. */
-export type StepTables = Pick<Machine, 'rules' | 'registry' | 'seats' | 'tasks'>;
+export type StepTables = Pick<ApplyContext, 'rules' | 'registry' | 'seats' | 'tasks'>;
 
 /** The steps to change one task. */
 export const taskSteps = 1000;

@@ -20,38 +20,8 @@ import { failure, type Failure } from '../core/errors.ts';
  *
  * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4. The simulator uses them as earlier releases.
  *
- * `src/core/state-rules.ts` names the rules that differ between versions. These are their new commands and fields:
- *
- * - 2: `PurgeTask`, `RequeueTasks`, `ReceiveTasks`, `TransactKeys`, `AuditState`, `AskChange`, `AskDecision`, and the
- *   commands of tokens and sealed secrets. Results of up to 256 KiB, tasks held ahead of need, and labels and roles of
- *   members. Only the leader gives `ForgetMember`.
- * - 3: the commands of queues, rules, gates, usage, seats and schedules. The state `blocked`, and a time for drains.
- * - 4: `SendMessage`, `ReadMessages`, `ReservePaths`, `ReleaseReservation` and `PutHandleKey`. `resumes` of
- *   `RegisterAgent`, and a time to live of 15 minutes for soft agents.
- * - 5: `ExpireKeys`, `PutLayout`, `PutAutopilot`, `RecordExchange`, `ReportCopy`, `NameHeirs`, `BeginRequest`,
- *   `BeginTerm`, `RevokeJoinTokens` and `RevokeAllTokens`. Fences lie closer together from index 2^36 on.
- * - 6: `rest` of `ReleaseTask`, `stack` of `FailTask`, `queues` of `RegisterAgent`, `attemptTimeoutMs` of tasks, and
- *   `keepMs`, `agingMs` and `history` of queues. `Batch`, `PutHistory` and `EraseTasks`.
- *   `KeepOutput`, `AttachFile`, `ReviewChange` and `PauseSchedule`.
- *   `SubmitRows`, `ReviveRows`, `SteerBatch`, and `batch` of tasks. `WakeAgent`, and `account` of `RegisterAgent`.
- *   `SaveStep`, `SaveCheckpoint`, `SpawnTasks`, `WaitTask`, `SignalTask`, `PutTaskBudget`, `from` of `RetryTask`, and
- *   `budget` and `race` of tasks.
- * - 7: `RewindTask`, `PutBatchBudget`, `budget` of `SubmitRows`, and `progress` and `from` of `ReviveRows`.
- *   `formats` and `reused` of `SubmitRows`.
- *   `ExtendAttempts`, `MoveMember` and `AdmitMachine`.
- *   `PickAnswer`, and `agree` and `agreeOn` of tasks.
- *   `holdMs` of `RegisterAgent`, and `crashed` of `DeregisterAgent`.
- *   `NoteLanding`, `BindTask`, `ReportBaseFailure`, `MoveSource`, and `source` of tasks.
- *   `prompt` and `answerSchema` of tasks.
- *   `PutNotifier`, `DeleteNotifier` and `NoteNotification`.
- *   `FailStep`, `SaveCleanUp`, `seen` and `note` of steps, and any text as the name of a step or signal.
- * - 8: `RevokeMachine`.
- *   `to` of tasks.
- *   `model` of `CompleteTask`, `reusedModels`, `cells` and `trialOf` of `SubmitRows`, and `cells` of `ReviveRows`.
- *   `TakeTicket`, `ReturnTicket` and `ExpireTickets`, and `ifHeld` of the writes of keys.
- *   `tracestate` of tasks.
- * - 9: `BreakLock`, and `holdMs` of `TakeTicket`.
- *   `knownBreakers` of `AssignTasks`.
+ * Each command in `commands` declares the version that has added it, and each later field its own, as `since`.
+ * `src/core/state-rules.ts` names the rules that differ between versions.
  */
 export const newestVersion = 9;
 

@@ -26,7 +26,8 @@ export function estimatedUsage(
 /** The time is estimated from at most so many rows. */
 export const maxTimedRows = 50;
 
-export const isTimed = ({ state, disputed, reusedFrom }: TableRow): boolean =>
+/** True for a row that has run to its answer in this batch, so that its time counts for the estimate. */
+export const hasMeasuredTime = ({ state, disputed, reusedFrom }: TableRow): boolean =>
   (state === 'succeeded' || disputed === true) && reusedFrom === undefined;
 
 /** Each reader returns undefined for what the cluster doesn't have. */

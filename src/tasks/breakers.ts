@@ -3,7 +3,7 @@ import { type Agent, isBroken } from '../registry/agent.ts';
 import { hasOutage, outageFailures } from './gates/outage.ts';
 import { forgetRests } from './resting.ts';
 import { fillSeat } from './seating.ts';
-import { emitQueue, type TaskMachine } from './task-machine.ts';
+import { emitQueue, type TaskApplyContext } from './task-apply-context.ts';
 import { indexOfFence, type Task } from './task.ts';
 
 // Failed attempts in a row open the breaker of their agent, and many of them make an outage of their queue.
@@ -19,7 +19,7 @@ const maxErrorKept = 200;
  */
 export type FailureKind = 'reported' | 'first-loss' | 'further-loss';
 
-const holderOf = ({ version, registry }: TaskMachine, { agent }: Task): Agent | undefined =>
+const holderOf = ({ version, registry }: TaskApplyContext, { agent }: Task): Agent | undefined =>
   version < versionWith.breakers || agent === undefined ? undefined : registry.get(agent);
 
 /**
@@ -27,23 +27,23 @@ const holderOf = ({ version, registry }: TaskMachine, { agent }: Task): Agent | 
  * task can't close all agents. An agent that loses many tasks counts once, also if their leases end one by one: a loss
  * counts only if the task was assigned after the last failure.
  */
-export function countFailure(machine: TaskMachine, task: Task, error: string, kind: FailureKind): void {
-  const { index, ts } = machine;
-  const agent = holderOf(machine, task);
+export function countFailure(context: TaskApplyContext, task: Task, error: string, kind: FailureKind): void {
+  const { index, ts } = context;
+  const agent = holderOf(context, task);
   if (agent === undefined || agent.breaker?.lastIndex === index) return;
   if (kind !== 'reported' && indexOfFence(task.fence) < (agent.breaker?.lastIndex ?? 0)) return;
-  if (kind !== 'first-loss' || machine.version < versionWith.firstLossesMakeNoOutage) countForQueue(machine, task, error);
-  const { failures: threshold, openMs } = machine.queues.of(task).settings.breaker;
+  if (kind !== 'first-loss' || context.version < versionWith.firstLossesMakeNoOutage) countForQueue(context, task, error);
+  const { failures: threshold, openMs } = context.queues.of(task).settings.breaker;
   const failures = (agent.breaker?.failures ?? 0) + Number(agent.breaker?.lastTask !== task.id);
   const opens = !isBroken(agent) && failures >= threshold;
   const trialTs = opens ? ts + openMs : agent.breaker?.trialTs;
-  machine.registry.setBreaker(agent.id, { failures, lastTask: task.id, lastIndex: index, trialTs });
-  if (opens) onBreaker(machine, agent, 'open');
+  context.registry.setBreaker(agent.id, { failures, lastTask: task.id, lastIndex: index, trialTs });
+  if (opens) onBreaker(context, agent, 'open');
 }
 
-function countForQueue(machine: TaskMachine, task: Task, error: string): void {
-  const { ts } = machine;
-  const queue = machine.queues.of(task);
+function countForQueue(context: TaskApplyContext, task: Task, error: string): void {
+  const { ts } = context;
+  const queue = context.queues.of(task);
   if (queue.failures?.lastTask === task.id) return;
   const count = (queue.failures?.count ?? 0) + 1;
   const trialTs = count === outageFailures ? ts + queue.settings.breaker.trialMs : (queue.failures?.trialTs ?? 0);
@@ -55,41 +55,41 @@ function countForQueue(machine: TaskMachine, task: Task, error: string): void {
       .slice(0, maxErrorKept)
       .join(''),
     trialTs,
-    sinceTs: machine.version >= versionWith.freeOutages && count >= outageFailures ? (queue.failures?.sinceTs ?? ts) : undefined,
+    sinceTs: context.version >= versionWith.freeOutages && count >= outageFailures ? (queue.failures?.sinceTs ?? ts) : undefined,
   };
-  if (count === outageFailures) emitQueue(machine, queue.name, 'outage');
+  if (count === outageFailures) emitQueue(context, queue.name, 'outage');
 }
 
 /** A success closes the breaker of the task's agent, and ends the outage of its queue. */
-export function countSuccess(machine: TaskMachine, task: Task): void {
-  const agent = holderOf(machine, task);
+export function countSuccess(context: TaskApplyContext, task: Task): void {
+  const agent = holderOf(context, task);
   if (agent === undefined) return;
-  const queue = machine.queues.of(task);
-  if (hasOutage(queue)) emitQueue(machine, queue.name, 'recovered');
+  const queue = context.queues.of(task);
+  if (hasOutage(queue)) emitQueue(context, queue.name, 'recovered');
   queue.failures = undefined;
-  closeBreaker(machine, agent);
+  closeBreaker(context, agent);
   // A success during a rest began before it, and says nothing about the fault.
-  forgetRests(machine, agent, machine.ts);
+  forgetRests(context, agent, context.ts);
 }
 
 /** Forgets the agent's failures. */
-export function closeBreaker(machine: TaskMachine, agent: Agent): void {
+export function closeBreaker(context: TaskApplyContext, agent: Agent): void {
   const wasBroken = isBroken(agent);
-  if (agent.breaker !== undefined) machine.registry.setBreaker(agent.id, undefined);
-  if (wasBroken) onBreaker(machine, agent, 'closed');
+  if (agent.breaker !== undefined) context.registry.setBreaker(agent.id, undefined);
+  if (wasBroken) onBreaker(context, agent, 'closed');
 }
 
 /** Counts an assignment. If it is a trial of the agent, the next one has to wait. */
-export function countTrial(machine: TaskMachine, task: Task): void {
-  const agent = holderOf(machine, task);
+export function countTrial(context: TaskApplyContext, task: Task): void {
+  const agent = holderOf(context, task);
   if (agent?.breaker?.trialTs === undefined) return;
-  const isTrial = machine.version < versionWith.breakersByTask ? !machine.registry.areMostBroken : machine.ts >= agent.breaker.trialTs;
+  const isTrial = context.version < versionWith.breakersByTask ? !context.registry.areMostBroken : context.ts >= agent.breaker.trialTs;
   if (!isTrial) return;
-  machine.registry.setBreaker(agent.id, { ...agent.breaker, trialTs: machine.ts + machine.queues.of(task).settings.breaker.trialMs });
+  context.registry.setBreaker(agent.id, { ...agent.breaker, trialTs: context.ts + context.queues.of(task).settings.breaker.trialMs });
 }
 
-function onBreaker(machine: TaskMachine, agent: Agent, state: 'open' | 'closed'): void {
-  machine.events.push({ kind: 'breaker', index: machine.index, ts: machine.ts, agent: agent.id, state });
+function onBreaker(context: TaskApplyContext, agent: Agent, state: 'open' | 'closed'): void {
+  context.events.push({ kind: 'breaker', index: context.index, ts: context.ts, agent: agent.id, state });
   // The command that takes an agent down fills its seat itself, after it has marked all others too.
-  if (agent.state === 'up') fillSeat(machine, agent.group);
+  if (agent.state === 'up') fillSeat(context, agent.group);
 }

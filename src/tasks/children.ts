@@ -1,12 +1,12 @@
 import { stepLimits } from '../core/steps.ts';
 import { amended, type SpawnedChild } from './logbook.ts';
 import type { StoredTask } from './stored-task.ts';
-import type { TaskMachine } from './task-machine.ts';
+import type { TaskApplyContext } from './task-apply-context.ts';
 import { byCreation, firstIndexOf, owningBatchOf, type Dismissal, isTerminal, logbookOf, type ParentLink, type Task } from './task.ts';
 
 // How the ends of parents and children reach each other.
 
-type Tables = Pick<TaskMachine, 'tasks'>;
+type Tables = Pick<TaskApplyContext, 'tasks'>;
 
 /** Undefined if the parent was removed. A later task may have its id, but a row that has returned is the same task. */
 export function parentOf({ tasks }: Tables, child: Task): StoredTask | undefined {
@@ -45,7 +45,7 @@ export function dismiss(tables: Tables, parent: Task, children: readonly Spawned
 }
 
 /** Whether unfinished tasks may keep so much more text of steps. They have more room than submissions. */
-export const hasRoomForSteps = ({ tasks, limits }: Pick<TaskMachine, 'tasks' | 'limits'>, length: number): boolean =>
+export const hasRoomForSteps = ({ tasks, limits }: Pick<TaskApplyContext, 'tasks' | 'limits'>, length: number): boolean =>
   tasks.liveText + tasks.liveOtherText + length <= limits.maxTaskText + limits.maxTerminalText;
 
 /** The error with which a join shows an ended child. */
@@ -53,18 +53,18 @@ export const errorOfEnd = ({ state, error, history }: Task): string | undefined 
   state === 'succeeded' ? undefined : ((state === 'dead' ? error : undefined) ?? history.at(-1)?.reason ?? state);
 
 /** Copies the first end of a child into the logbook of its parent, and returns that parent. */
-export function tellParent(machine: TaskMachine, child: StoredTask): StoredTask | undefined {
+export function tellParent(context: TaskApplyContext, child: StoredTask): StoredTask | undefined {
   const { id, state, result } = child;
-  const parent = parentOf(machine, child);
+  const parent = parentOf(context, child);
   if (parent === undefined) return undefined;
   const logbook = logbookOf(parent);
   if (!logbook.children.some((each) => each.id === id) || logbook.ends.some((each) => each.id === id)) return undefined;
   const error = errorOfEnd(child);
   const { length } = result ?? error ?? '';
   // Half of the room stays for the parent's own steps.
-  const fits = logbook.length + length <= stepLimits.length / 2 && hasRoomForSteps(machine, length);
+  const fits = logbook.length + length <= stepLimits.length / 2 && hasRoomForSteps(context, length);
   const agent = parent.extras?.agree === undefined ? undefined : child.agent;
   const end = fits ? { id, state, result, error, agent } : { id, state, result: undefined, error: undefined, agent };
-  machine.tasks.move(parent, { extras: { ...parent.extras, logbook: amended(logbook, { ends: [...logbook.ends, end] }) } });
+  context.tasks.move(parent, { extras: { ...parent.extras, logbook: amended(logbook, { ends: [...logbook.ends, end] }) } });
   return parent;
 }

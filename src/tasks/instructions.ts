@@ -1,8 +1,8 @@
 import { type Instructions, instructionsIn, isInstructionCapability } from '../core/instructions.ts';
-import type { TaskMachine } from './task-machine.ts';
+import type { TaskApplyContext } from './task-apply-context.ts';
 import type { Task } from './task.ts';
 
-type Tables = Pick<TaskMachine, 'batches'>;
+type Tables = Pick<TaskApplyContext, 'batches'>;
 
 /** The task's own instructions, or those that its batch keeps for all rows and their runners. */
 export function instructionsOf({ batches }: Tables, task: Task): Instructions | undefined {

@@ -1,12 +1,12 @@
 import { parentOf, presentChildren } from './children.ts';
 import type { StoredTask } from './stored-task.ts';
-import type { TaskMachine } from './task-machine.ts';
+import type { TaskApplyContext } from './task-apply-context.ts';
 import { isHeld, isWaiting, logbookOf, type Task, type TaskState } from './task.ts';
 
 // A *race* is a task that no agent holds. Once it could start, a `Tick` gives it one child for each capability, its
 // *runners*. It waits for their first success, and ends with that (docs/decisions/0067-the-cluster-runs-a-race.md).
 
-type Tables = Pick<TaskMachine, 'tasks'>;
+type Tables = Pick<TaskApplyContext, 'tasks'>;
 
 /** Characters of each runner's error in that of its race. */
 const maxReasonLength = 300;

@@ -4,13 +4,13 @@ import { type EndedTasks, endOf } from './ended-tasks.ts';
 import { earlierMaxDead, earlierRetentionMs } from './limits.ts';
 import type { QueueTally } from './queue-tally.ts';
 import { defaultSettings } from './queues.ts';
-import type { TaskMachine } from './task-machine.ts';
+import type { TaskApplyContext } from './task-apply-context.ts';
 import type { StoredTask } from './stored-task.ts';
 import { defaultQueue } from './task.ts';
 
 // When ended tasks are removed. Dead ones have limits of their own, so that a flood of successes displaces none.
 
-type Kept = Pick<TaskMachine, 'limits' | 'version' | 'tasks' | 'queues'>;
+type Kept = Pick<TaskApplyContext, 'limits' | 'version' | 'tasks' | 'queues'>;
 
 interface Removal {
   readonly task: StoredTask;

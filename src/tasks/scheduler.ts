@@ -427,19 +427,19 @@ export function knownBreakersOf(
  * knows which types an agent takes, so from version 2 on, it alone decides whether a task avoids the agent.
  */
 export function mayAssign(
-  machine: GateTables & { readonly ts: number },
+  context: GateTables & { readonly ts: number },
   task: StoredTask,
   agent: Agent,
   generation: number,
   breakerApplies?: boolean,
 ): boolean {
-  const { version, registry, ts } = machine;
+  const { version, registry, ts } = context;
   return (
     task.state === 'pending' &&
     (task.deadlineTs === undefined || task.deadlineTs > ts) &&
     task.attempt < lastAttemptOf(task) &&
     agent.generation === generation &&
-    closedGates(machine, task, agent, ts, breakerApplies).length === 0 &&
+    closedGates(context, task, agent, ts, breakerApplies).length === 0 &&
     (version >= versionWith.leaderAvoidsAgents || !isPassedOver(task, agent, ts, () => registry.able(task.requires, task.swarm)))
   );
 }
@@ -448,7 +448,7 @@ export function mayAssign(
  * How many tasks like this one may be assigned together, if `mayAssign` holds for it. A queue with a limit counts each
  * start before it allows the next.
  */
-export const assignableOf = (machine: GateTables & { readonly ts: number }, task: Task, agent: Agent, breakerApplies: boolean): number =>
-  roomIn(machine, machine.queues.of(task), machine.ts) < Infinity
+export const assignableOf = (context: GateTables & { readonly ts: number }, task: Task, agent: Agent, breakerApplies: boolean): number =>
+  roomIn(context, context.queues.of(task), context.ts) < Infinity
     ? 1
-    : Math.min(roomAt(machine, agent, machine.ts, true, breakerApplies), roomInBudget(machine, task));
+    : Math.min(roomAt(context, agent, context.ts, true, breakerApplies), roomInBudget(context, task));

@@ -3,10 +3,10 @@ import { isRowOf, type StoredBatch } from './batches.ts';
 import { parentOf } from './children.ts';
 import { raceOf } from './races.ts';
 import type { StoredTask } from './stored-task.ts';
-import type { TaskMachine } from './task-machine.ts';
+import type { TaskApplyContext } from './task-apply-context.ts';
 import type { StoredSource, Task } from './task.ts';
 
-type Tables = Pick<TaskMachine, 'tasks' | 'batches'>;
+type Tables = Pick<TaskApplyContext, 'tasks' | 'batches'>;
 
 /** A batch is paused once so many of its rows have died of a check that also fails on the base. */
 export const failuresBeforePause = 2;

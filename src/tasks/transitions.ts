@@ -19,7 +19,7 @@ import { countedStateOf, defeatText, raceOf } from './races.ts';
 import { deadDueTs, excess } from './retention.ts';
 import type { Run } from './runs.ts';
 import { signatureWith } from './signature.ts';
-import { emitQueue, emitStep, type TaskMachine } from './task-machine.ts';
+import { emitQueue, emitStep, type TaskApplyContext } from './task-apply-context.ts';
 import type { OwnChanges } from './task-table.ts';
 import type { StoredTask, TaskChanges } from './stored-task.ts';
 import {
@@ -56,258 +56,263 @@ const failures: ReadonlySet<unknown> = new Set(['failed', 'attempts_exhausted', 
 
 /** Moves one task to another state. */
 export function become(
-  machine: TaskMachine,
+  context: TaskApplyContext,
   task: StoredTask,
   state: TaskState,
   changes: Changes,
   reason: string | undefined,
   note?: string,
 ): void {
-  transit(machine, [task], { state, changes, reason, note });
+  transit(context, [task], { state, changes, reason, note });
 }
 
 /**
  * Moves a run to another state. All changes of state go through here, so that the agents' load, the counts of the
  * gates and the events stay consistent.
  */
-function transit(machine: TaskMachine, run: Run, transition: Transition): void {
+function transit(context: TaskApplyContext, run: Run, transition: Transition): void {
   const { state, changes, reason, note } = transition;
   const [task] = run;
   const from = task.agent;
   const wasHeld = isHeld(task.state);
   const wasWaiting = isWaiting(task.state);
-  const ran = wasHeld && !isHeld(state) ? endAttempt(machine, task, state, changes, reason) : undefined;
+  const ran = wasHeld && !isHeld(state) ? endAttempt(context, task, state, changes, reason) : undefined;
   const agent = 'agent' in changes ? changes.agent : task.agent;
   // A task that is cancelled on its way to the agent is still on its way.
   const via = state === 'cancelling' ? task.via : undefined;
-  const assignedTs = isHeld(state) || (isTerminal(state) && machine.version >= versionWith.history) ? task.assignedTs : undefined;
-  const history = extended(task.history, historyItem(machine, state, agent, reason, note));
-  const race = raceOf(machine, task);
+  const assignedTs = isHeld(state) || (isTerminal(state) && context.version >= versionWith.history) ? task.assignedTs : undefined;
+  const history = extended(task.history, historyItem(context, state, agent, reason, note));
+  const race = raceOf(context, task);
   const rows: Run = race === undefined ? run : [race];
-  const counted = countedStateOf(machine, rows[0]);
-  machine.tasks.moveRun(run, { via, assignedTs, state, history, ...changes }, transition);
-  machine.batches.onMoved(rows, counted, countedStateOf(machine, rows[0]), machine.ts);
-  if (task.extras?.files !== undefined && !isHeld(state)) machine.tasks.move(task, { extras: { ...task.extras, files: undefined } });
-  if (wasHeld && from !== undefined && !isHeld(state)) machine.registry.changeLoad(from, -run.length);
-  if (!wasHeld && agent !== undefined && isHeld(state)) machine.registry.changeLoad(agent, run.length);
-  emitRun(machine, run, Number(isWaiting(state)) - Number(wasWaiting), reason, ran);
-  if (isTerminal(state)) keepEnds(machine, run);
-  if (isTerminal(state) && task.extras !== undefined) endInFamily(machine, task);
+  const counted = countedStateOf(context, rows[0]);
+  context.tasks.moveRun(run, { via, assignedTs, state, history, ...changes }, transition);
+  context.batches.onMoved(rows, counted, countedStateOf(context, rows[0]), context.ts);
+  if (task.extras?.files !== undefined && !isHeld(state)) context.tasks.move(task, { extras: { ...task.extras, files: undefined } });
+  if (wasHeld && from !== undefined && !isHeld(state)) context.registry.changeLoad(from, -run.length);
+  if (!wasHeld && agent !== undefined && isHeld(state)) context.registry.changeLoad(agent, run.length);
+  emitRun(context, run, Number(isWaiting(state)) - Number(wasWaiting), reason, ran);
+  if (isTerminal(state)) keepEnds(context, run);
+  if (isTerminal(state) && task.extras !== undefined) endInFamily(context, task);
 }
 
 /** Passes the end of a task on to its children and its parent. Only a failed task keeps its steps, for a retry. */
-function endInFamily(machine: TaskMachine, task: StoredTask): void {
+function endInFamily(context: TaskApplyContext, task: StoredTask): void {
   const logbook = task.extras?.logbook;
   if (logbook !== undefined) {
     // The children of a dead task go on, because it may be retried, unless its own parent no longer needs it.
-    if (task.state !== 'dead' || task.extras?.dismissal !== undefined) dismiss(machine, task, logbook.children, 'parent_ended');
+    if (task.state !== 'dead' || task.extras?.dismissal !== undefined) dismiss(context, task, logbook.children, 'parent_ended');
     const kept = task.state === 'succeeded' ? undefined : amended(logbook, { wait: undefined });
-    machine.tasks.move(task, { extras: { ...task.extras, logbook: kept } });
+    context.tasks.move(task, { extras: { ...task.extras, logbook: kept } });
   }
-  const parent = tellParent(machine, task);
-  if (parent?.extras?.agree !== undefined) compareAnswers(machine, parent, parent.extras.agree);
-  else if (parent !== undefined) wakeIfDue(machine, parent);
+  const parent = tellParent(context, task);
+  if (parent?.extras?.agree !== undefined) compareAnswers(context, parent, parent.extras.agree);
+  else if (parent !== undefined) wakeIfDue(context, parent);
 }
 
 /** Ends the task's wait if that has its outcome. The task keeps its turn. */
-export function wakeIfDue(machine: TaskMachine, task: StoredTask): void {
+export function wakeIfDue(context: TaskApplyContext, task: StoredTask): void {
   const { wait } = logbookOf(task);
-  const logbook = afterWait(logbookOf(task), machine.ts);
+  const logbook = afterWait(logbookOf(task), context.ts);
   if (wait === undefined || logbook === undefined) return;
-  if (wait.kind === 'race') dismiss(machine, task, joinedChildren(logbook, wait), 'race_lost');
+  if (wait.kind === 'race') dismiss(context, task, joinedChildren(logbook, wait), 'race_lost');
   if (task.extras?.race !== undefined) {
-    endRace(machine, task);
+    endRace(context, task);
     return;
   }
-  become(machine, task, 'pending', { extras: { ...task.extras, logbook, wokenTs: machine.ts } }, 'woken', wait.name);
-  emitStep(machine, task);
+  become(context, task, 'pending', { extras: { ...task.extras, logbook, wokenTs: context.ts } }, 'woken', wait.name);
+  emitStep(context, task);
 }
 
 /** Ends a race in the command that has decided it, so its winner is still in the state. */
-function endRace(machine: TaskMachine, race: StoredTask): void {
+function endRace(context: TaskApplyContext, race: StoredTask): void {
   const winner = logbookOf(race).ends.find(({ state }) => state === 'succeeded')?.id;
   if (winner === undefined) {
-    end(machine, race, 'dead', { error: defeatText(race) }, 'no_winner');
+    end(context, race, 'dead', { error: defeatText(race) }, 'no_winner');
     return;
   }
-  const changes = { endedTs: machine.ts, extras: { ...race.extras, winner, ...modelOfRunner(machine, winner) } };
-  const result = defined(machine.tasks.get(winner)?.result, 'the winner has a result');
-  transit(machine, [race], { state: 'succeeded', changes, results: [result], reason: 'won', note: winner });
+  const changes = { endedTs: context.ts, extras: { ...race.extras, winner, ...modelOfRunner(context, winner) } };
+  const result = defined(context.tasks.get(winner)?.result, 'the winner has a result');
+  transit(context, [race], { state: 'succeeded', changes, results: [result], reason: 'won', note: winner });
 }
 
 /** The model of a runner, if the state still has that. A person may pick an answer long after its runner's end. */
-function modelOfRunner({ tasks }: TaskMachine, runner: TaskId): Pick<TaskExtras, 'model'> {
+function modelOfRunner({ tasks }: TaskApplyContext, runner: TaskId): Pick<TaskExtras, 'model'> {
   const model = tasks.get(runner)?.extras?.model;
   return model === undefined ? {} : { model };
 }
 
 /** Notes the model whose answer is about to end the task. */
-export function noteModel({ tasks, batches }: TaskMachine, task: StoredTask, model: string): void {
+export function noteModel({ tasks, batches }: TaskApplyContext, task: StoredTask, model: string): void {
   tasks.move(task, { extras: { ...task.extras, model } });
   batches.onAnswered(task, model);
 }
 
 /** Decides how a race with `agree` goes on after the end of a runner. */
-function compareAnswers(machine: TaskMachine, race: StoredTask, agree: number): void {
+function compareAnswers(context: TaskApplyContext, race: StoredTask, agree: number): void {
   const logbook = logbookOf(race);
   // The race has ended, or can't agree without the runners that a `Tick` is about to add.
   if (logbook.wait === undefined) return;
   const equal = largestAgreementOf(race);
   const woken = { extras: { ...race.extras, logbook: amended(logbook, { wait: undefined }) } };
-  if (equal.length >= agree) adoptAnswer(machine, race, equal, undefined);
-  else if (dueCapabilitiesOf(race).length > 0) become(machine, race, 'pending', woken, 'needs_runner');
+  if (equal.length >= agree) adoptAnswer(context, race, equal, undefined);
+  else if (dueCapabilitiesOf(race).length > 0) become(context, race, 'pending', woken, 'needs_runner');
   else if (logbook.ends.length < logbook.children.length) return;
-  else if (answersOf(race).length > 0) become(machine, race, 'blocked', woken, 'no_agreement');
-  else end(machine, race, 'dead', { error: defeatText(race) }, 'no_winner');
+  else if (answersOf(race).length > 0) become(context, race, 'blocked', woken, 'no_agreement');
+  else end(context, race, 'dead', { error: defeatText(race) }, 'no_winner');
 }
 
 /** Ends a race with the first of these answers. */
-export function adoptAnswer(machine: TaskMachine, race: StoredTask, equal: readonly RunnerAnswer[], pickedBy: string | undefined): void {
+export function adoptAnswer(
+  context: TaskApplyContext,
+  race: StoredTask,
+  equal: readonly RunnerAnswer[],
+  pickedBy: string | undefined,
+): void {
   const { runner: winner, result } = defined(equal[0], 'a race succeeds with an answer');
   const agreed = equal.map(({ capability, agent }) => ({ capability, agent }));
-  const changes = { endedTs: machine.ts, extras: { ...race.extras, winner, agreed, pickedBy, ...modelOfRunner(machine, winner) } };
+  const changes = { endedTs: context.ts, extras: { ...race.extras, winner, agreed, pickedBy, ...modelOfRunner(context, winner) } };
   const reason = pickedBy === undefined ? 'agreed' : 'picked';
-  transit(machine, [race], { state: 'succeeded', changes, results: [result], reason, note: pickedBy });
+  transit(context, [race], { state: 'succeeded', changes, results: [result], reason, note: pickedBy });
 }
 
 /** Ends a waiting task at once. If an agent holds the task, it is asked to stop. */
-export function cancel(machine: TaskMachine, task: StoredTask, reason: string): void {
-  if (isWaiting(task.state)) end(machine, task, 'cancelled', { cancelReason: 'client' }, reason);
-  else become(machine, task, 'cancelling', { cancelReason: 'client' }, reason);
+export function cancel(context: TaskApplyContext, task: StoredTask, reason: string): void {
+  if (isWaiting(task.state)) end(context, task, 'cancelled', { cancelReason: 'client' }, reason);
+  else become(context, task, 'cancelling', { cancelReason: 'client' }, reason);
 }
 
 /** Adds new tasks to their queue. */
-export function enqueue(machine: TaskMachine, run: Run): void {
-  machine.tasks.add(run);
-  machine.batches.onAdded(run);
-  emitRun(machine, run, 1, undefined, undefined);
+export function enqueue(context: TaskApplyContext, run: Run): void {
+  context.tasks.add(run);
+  context.batches.onAdded(run);
+  emitRun(context, run, 1, undefined, undefined);
 }
 
 /** Gives tasks to an agent, and counts the start. `assignableOf` says how many may start together. */
-export function assign(machine: TaskMachine, run: Run, agent: Agent, firstFence: number, via: NodeId | undefined): void {
+export function assign(context: TaskApplyContext, run: Run, agent: Agent, firstFence: number, via: NodeId | undefined): void {
   const [task] = run;
-  const { version, queues, ts } = machine;
+  const { version, queues, ts } = context;
   const spent = version < versionWith.history ? undefined : spentBy(task);
-  if (task.extras?.usage !== undefined) machine.tasks.move(task, { extras: { ...task.extras, spent, usage: undefined } });
+  if (task.extras?.usage !== undefined) context.tasks.move(task, { extras: { ...task.extras, spent, usage: undefined } });
   const assignedTs = version < versionWith.measuredAttempts ? undefined : ts;
   const changes = { agent: agent.id, generation: agent.generation, via, attempt: task.attempt + 1, assignedTs };
-  transit(machine, run, { state: 'assigned', changes, firstFence });
+  transit(context, run, { state: 'assigned', changes, firstFence });
   const queue = queues.of(task);
   for (const gate of queueGates) gate.onAssigned?.(queue, ts);
-  countTrial(machine, task);
+  countTrial(context, task);
 }
 
 /** Counts the end of an attempt for budget, breaker, outage and history, while the task still has its agent. */
 function endAttempt(
-  machine: TaskMachine,
+  context: TaskApplyContext,
   task: StoredTask,
   next: TaskState,
   changes: Changes,
   reason: string | undefined,
 ): EndedAttempt | undefined {
-  if (machine.version < versionWith.measuredAttempts || task.agent === undefined) return undefined;
+  if (context.version < versionWith.measuredAttempts || task.agent === undefined) return undefined;
   const isAnswered = next === 'succeeded' || bringsError(reason);
   const isBegun = isAnswered || hasBegun(task);
-  if (isBegun) settleUsage(machine, task);
+  if (isBegun) settleUsage(context, task);
   const hasFailed = task.state !== 'cancelling' && failures.has(reason);
   const loss = next === 'pending' && (changes.attempt ?? task.attempt) <= 1 ? 'first-loss' : 'further-loss';
-  if (hasFailed) countFailure(machine, task, changes.error ?? reason ?? '', isAnswered ? 'reported' : loss);
-  else if (next === 'succeeded') countSuccess(machine, task);
+  if (hasFailed) countFailure(context, task, changes.error ?? reason ?? '', isAnswered ? 'reported' : loss);
+  else if (next === 'succeeded') countSuccess(context, task);
   const outcome = next === 'succeeded' ? 'success' : hasFailed && isBegun ? 'failure' : 'other';
-  const ran = { agent: task.agent, ms: machine.ts - (task.assignedTs ?? machine.ts), outcome } as const;
+  const ran = { agent: task.agent, ms: context.ts - (task.assignedTs ?? context.ts), outcome } as const;
   const amounts = task.extras?.usage?.amounts;
-  if (next === 'succeeded' || (amounts?.size ?? 0) > 0) machine.batches.onPriced(task, amounts);
-  if (isBegun && (hasFailed || reason === 'not_retryable') && machine.version >= versionWith.batchFailures) machine.batches.onFailed(task);
-  if (!isTerminal(next) && (isBegun || amounts !== undefined) && keepsOutcome(machine, task, hasFailed))
-    keepAttempt(machine, task, task.agent, changes, reason ?? next);
+  if (next === 'succeeded' || (amounts?.size ?? 0) > 0) context.batches.onPriced(task, amounts);
+  if (isBegun && (hasFailed || reason === 'not_retryable') && context.version >= versionWith.batchFailures) context.batches.onFailed(task);
+  if (!isTerminal(next) && (isBegun || amounts !== undefined) && keepsOutcome(context, task, hasFailed))
+    keepAttempt(context, task, task.agent, changes, reason ?? next);
   if (amounts === undefined || amounts.size === 0) return ran;
   return { ...ran, usage: Object.fromEntries([...amounts].map(([unit, millionths]) => [unit, millionths / 1e6])) };
 }
 
-function keepAttempt(machine: TaskMachine, task: StoredTask, agent: AgentId, changes: Changes, reason: string): void {
-  const { attempt, fence, assignedTs: startedTs = machine.ts, extras } = task;
+function keepAttempt(context: TaskApplyContext, task: StoredTask, agent: AgentId, changes: Changes, reason: string): void {
+  const { attempt, fence, assignedTs: startedTs = context.ts, extras } = task;
   const [error, stack] = bringsError(reason) ? [changes.error, changes.extras?.stack] : [];
-  keepRecord(machine, task, { kind: 'attempt', attempt, fence, agent, startedTs, reason, error, stack, usage: extras?.usage?.amounts });
+  keepRecord(context, task, { kind: 'attempt', attempt, fence, agent, startedTs, reason, error, stack, usage: extras?.usage?.amounts });
 }
 
 /** Tells watchers when a queue fills up or has room again. It stays at a level until it is a tenth below its bound. */
-export function noteFill(machine: TaskMachine, name: string): void {
-  const queue = machine.queues.get(name);
-  if (queue !== undefined) noteWaiting(machine, queue, machine.tasks.of(name).waiting);
+export function noteFill(context: TaskApplyContext, name: string): void {
+  const queue = context.queues.get(name);
+  if (queue !== undefined) noteWaiting(context, queue, context.tasks.of(name).waiting);
 }
 
-function noteWaiting(machine: TaskMachine, queue: Queue, waiting: number): void {
-  if (machine.version < versionWith.queues) return;
+function noteWaiting(context: TaskApplyContext, queue: Queue, waiting: number): void {
+  if (context.version < versionWith.queues) return;
   const { maxWaiting, warnAt } = queue.settings;
   const fill = waiting / maxWaiting;
   const isWarning = fill >= warnAt || (queue.level !== 'normal' && fill > 0 && fill + 0.1 >= warnAt - 1e-9);
   const level = fill >= (queue.level === 'full' ? 0.9 : 1) ? 'full' : isWarning ? 'warning' : 'normal';
-  if (level !== queue.level) emitQueue(machine, queue.name, (queue.level = level));
+  if (level !== queue.level) emitQueue(context, queue.name, (queue.level = level));
 }
 
 /**
  * Ends held tasks with their results. A budget is charged for one task, so a queue with one has only runs of one. The
  * caller then makes room for them (`purgeAfterEnds`).
  */
-export function succeed(machine: TaskMachine, run: Run, results: readonly JsonText[]): void {
-  transit(machine, run, { state: 'succeeded', changes: { endedTs: machine.ts, ...withError(run[0], undefined) }, results });
+export function succeed(context: TaskApplyContext, run: Run, results: readonly JsonText[]): void {
+  transit(context, run, { state: 'succeeded', changes: { endedTs: context.ts, ...withError(run[0], undefined) }, results });
 }
 
 /** Ends a new row with the result of the task `from`. The caller then makes room for it (`purgeAfterEnds`). */
 export function succeedByReuse(
-  machine: TaskMachine,
+  context: TaskApplyContext,
   row: StoredTask,
   from: string,
   result: JsonText,
   agreement: Pick<TaskExtras, 'agreed' | 'pickedBy'> | undefined,
 ): void {
-  const changes = { endedTs: machine.ts, ...(agreement && { extras: { ...row.extras, ...agreement } }) };
-  transit(machine, [row], { state: 'succeeded', changes, results: [result], reason: 'reused', note: from });
+  const changes = { endedTs: context.ts, ...(agreement && { extras: { ...row.extras, ...agreement } }) };
+  transit(context, [row], { state: 'succeeded', changes, results: [result], reason: 'reused', note: from });
 }
 
 /** Ends a task without success. It keeps its last agent, so that one can see which agent ended it. */
 export function end(
-  machine: TaskMachine,
+  context: TaskApplyContext,
   task: StoredTask,
   state: 'dead' | 'cancelled' | 'expired',
   changes: Changes,
   reason: string | undefined,
   note?: string,
 ): void {
-  become(machine, task, state, merged(changes, { endedTs: machine.ts }), reason, note);
-  const { dead } = machine.tasks.of(task.queue);
-  if (state === 'dead' && dead.first !== undefined && deadDueTs(machine, task.queue, dead) === 0) purge(machine, dead.first);
-  purgeAfterEnds(machine, 1);
+  become(context, task, state, merged(changes, { endedTs: context.ts }), reason, note);
+  const { dead } = context.tasks.of(task.queue);
+  if (state === 'dead' && dead.first !== undefined && deadDueTs(context, task.queue, dead) === 0) purge(context, dead.first);
+  purgeAfterEnds(context, 1);
 }
 
 /** Makes room for so many tasks that have just ended. */
-export function purgeAfterEnds(machine: TaskMachine, count: number): void {
-  if (count > 0) purgeExcess(machine, machine.version < versionWith.backlogForTicks ? Infinity : count * maxPurgesPerEnd);
+export function purgeAfterEnds(context: TaskApplyContext, count: number): void {
+  if (count > 0) purgeExcess(context, context.version < versionWith.backlogForTicks ? Infinity : count * maxPurgesPerEnd);
 }
 
 /** Removes the oldest finished tasks while there are too many, up to a limit. */
-export function purgeExcess(machine: TaskMachine, limit: number): void {
+export function purgeExcess(context: TaskApplyContext, limit: number): void {
   for (let left = limit; left > 0; ) {
-    const oldest = excess(machine, left);
+    const oldest = excess(context, left);
     if (oldest.length === 0) return;
-    purgeAll(machine, oldest);
+    purgeAll(context, oldest);
     left -= oldest.length;
   }
 }
 
 /** Removes a finished task, and remembers its id for a while. */
-export const purge = (machine: TaskMachine, task: StoredTask): void => purgeAll(machine, [task]);
+export const purge = (context: TaskApplyContext, task: StoredTask): void => purgeAll(context, [task]);
 
-function purgeAll(machine: TaskMachine, tasks: readonly StoredTask[]): void {
-  machine.tasks.purge(tasks, machine.ts);
+function purgeAll(context: TaskApplyContext, tasks: readonly StoredTask[]): void {
+  context.tasks.purge(tasks, context.ts);
   for (const task of tasks)
-    if (task.state === 'dead' && machine.version >= versionWith.queues) emitQueue(machine, task.queue, 'dropped', task.id);
-  while (machine.tasks.purgedIds().size > machine.limits.maxPurgedIds) machine.tasks.forgetPurged();
+    if (task.state === 'dead' && context.version >= versionWith.queues) emitQueue(context, task.queue, 'dropped', task.id);
+  while (context.tasks.purgedIds().size > context.limits.maxPurgedIds) context.tasks.forgetPurged();
 }
 
 /** Ends a task that is being cancelled, once its agent no longer works on it. */
-export function endCancelling(machine: TaskMachine, task: StoredTask, reason: string): void {
-  end(machine, task, task.cancelReason === 'deadline' ? 'expired' : 'cancelled', {}, reason);
+export function endCancelling(context: TaskApplyContext, task: StoredTask, reason: string): void {
+  end(context, task, task.cancelReason === 'deadline' ? 'expired' : 'cancelled', {}, reason);
 }
 
 /**
@@ -315,37 +320,37 @@ export function endCancelling(machine: TaskMachine, task: StoredTask, reason: st
  * that crashes its agents would never end.
  */
 export function lose(
-  machine: TaskMachine,
+  context: TaskApplyContext,
   task: StoredTask,
   reason: 'lease_expired' | 'agent_down' | 'agent_gone' | 'agent_replaced',
 ): void {
-  if (task.state === 'cancelling') return endCancelling(machine, task, reason);
-  if (namedAgentOf(task) !== undefined) machine.tasks.move(task, unnamed(task, machine.version));
+  if (task.state === 'cancelling') return endCancelling(context, task, reason);
+  if (namedAgentOf(task) !== undefined) context.tasks.move(task, unnamed(task, context.version));
   const stay = reason === 'lease_expired' ? undefined : staying(task);
-  if (stay !== undefined) machine.tasks.move(task, stay);
-  if (reason === 'lease_expired' && isDrainOver(machine, task)) return giveBack(machine, task, { isSpared: true, charge: 0 }, 'drained');
+  if (stay !== undefined) context.tasks.move(task, stay);
+  if (reason === 'lease_expired' && isDrainOver(context, task)) return giveBack(context, task, { isSpared: true, charge: 0 }, 'drained');
   // It has not arrived. If it crashed its agent on the way, its node has said so (`RequeueTasks`).
-  if (machine.version >= versionWith.freeReturns && task.via !== undefined && (reason === 'agent_replaced' || reason === 'agent_gone'))
-    return giveBack(machine, task, { isSpared: true, charge: 0 }, reason);
-  if (machine.version >= versionWith.breakers && task.state === 'running') {
+  if (context.version >= versionWith.freeReturns && task.via !== undefined && (reason === 'agent_replaced' || reason === 'agent_gone'))
+    return giveBack(context, task, { isSpared: true, charge: 0 }, reason);
+  if (context.version >= versionWith.breakers && task.state === 'running') {
     const extras = { ...task.extras, losses: (task.extras?.losses ?? 0) + 1 };
-    machine.tasks.move(task, { extras, signature: signatureWith(task, extras) });
+    context.tasks.move(task, { extras, signature: signatureWith(task, extras) });
   }
   // `notBeforeTs` doesn't change, so the task keeps its place in the queue.
   const excluded = task.agent === undefined ? task.excluded : remembered(task.excluded, task.agent);
-  const isSpared = machine.version >= versionWith.attemptsOnceBegun && task.state === 'assigned' && task.releases < maxReturns;
-  const exclusionMs = machine.version < versionWith.leaderAvoidsAgents ? earlierExclusionMs : machine.limits.exclusionMs;
+  const isSpared = context.version >= versionWith.attemptsOnceBegun && task.state === 'assigned' && task.releases < maxReturns;
+  const exclusionMs = context.version < versionWith.leaderAvoidsAgents ? earlierExclusionMs : context.limits.exclusionMs;
   // The agent may only be cut off. But a task that takes down its machines must come to an end.
-  if (reason === 'lease_expired' && isHeldPatiently(machine, task) && task.releases + releaseCharge <= maxReturns)
-    return giveBack(machine, task, { isSpared: true, charge: releaseCharge, excluded, exclusionEndsTs: machine.ts + exclusionMs }, reason);
-  return giveBack(machine, task, { isSpared, excluded, exclusionEndsTs: machine.ts + exclusionMs }, reason);
+  if (reason === 'lease_expired' && isHeldPatiently(context, task) && task.releases + releaseCharge <= maxReturns)
+    return giveBack(context, task, { isSpared: true, charge: releaseCharge, excluded, exclusionEndsTs: context.ts + exclusionMs }, reason);
+  return giveBack(context, task, { isSpared, excluded, exclusionEndsTs: context.ts + exclusionMs }, reason);
 }
 
-const isHeldPatiently = ({ registry }: TaskMachine, { state, agent, leaseMs }: StoredTask): boolean =>
+const isHeldPatiently = ({ registry }: TaskApplyContext, { state, agent, leaseMs }: StoredTask): boolean =>
   state === 'running' && agent !== undefined && patientLeaseMs(registry.get(agent), leaseMs) !== undefined;
 
 /** Whether the task's agent is draining, and the time that it had for that is over. */
-export const isDrainOver = ({ registry, ts }: Pick<TaskMachine, 'registry' | 'ts'>, { agent }: Pick<StoredTask, 'agent'>): boolean =>
+export const isDrainOver = ({ registry, ts }: Pick<TaskApplyContext, 'registry' | 'ts'>, { agent }: Pick<StoredTask, 'agent'>): boolean =>
   agent !== undefined && (registry.get(agent)?.drainEndsTs ?? Infinity) <= ts;
 
 /**
@@ -353,7 +358,7 @@ export const isDrainOver = ({ registry, ts }: Pick<TaskMachine, 'registry' | 'ts
  * dead.
  */
 export function giveBack(
-  machine: TaskMachine,
+  context: TaskApplyContext,
   task: StoredTask,
   { isSpared, charge = 1, ...changes }: Changes & { readonly isSpared: boolean; readonly charge?: number },
   reason: string,
@@ -361,23 +366,23 @@ export function giveBack(
 ): void {
   if (isSpared) {
     const spared = { ...changes, agent: undefined, attempt: task.attempt - 1, releases: task.releases + charge };
-    become(machine, task, 'pending', spared, reason, note);
+    become(context, task, 'pending', spared, reason, note);
   } else if (task.attempt < lastAttemptOf(task)) {
-    become(machine, task, 'pending', { ...changes, agent: undefined }, reason);
+    become(context, task, 'pending', { ...changes, agent: undefined }, reason);
   } else {
-    end(machine, task, 'dead', {}, reason);
+    end(context, task, 'dead', {}, reason);
   }
 }
 
 /** Takes all tasks from a lost agent: those with the highest priority first, then the oldest. */
-export function loseAllOf(machine: TaskMachine, agent: AgentId, reason: 'agent_down' | 'agent_gone' | 'agent_replaced'): void {
+export function loseAllOf(context: TaskApplyContext, agent: AgentId, reason: 'agent_down' | 'agent_gone' | 'agent_replaced'): void {
   const held: StoredTask[] = [];
-  for (const { id } of machine.tasks.assignedTo(agent)) {
-    const task = machine.tasks.record(id);
+  for (const { id } of context.tasks.assignedTo(agent)) {
+    const task = context.tasks.record(id);
     if (task !== undefined) held.push(task);
   }
   // Sorted, because a node restored from a snapshot may hold the agent's tasks in another order.
-  for (const task of held.toSorted((a, b) => b.priority - a.priority || byCreation(a, b))) lose(machine, task, reason);
+  for (const task of held.toSorted((a, b) => b.priority - a.priority || byCreation(a, b))) lose(context, task, reason);
 }
 
 export const remembered = (excluded: readonly AgentId[], agent: AgentId): readonly AgentId[] =>
@@ -387,17 +392,17 @@ export const remembered = (excluded: readonly AgentId[], agent: AgentId): readon
  * Emits the events of a run that has just changed, as if its tasks had one by one. Each has added `growth` to the
  * waiting tasks of the queue.
  */
-function emitRun(machine: TaskMachine, run: Run, growth: number, reason: string | undefined, ran: EndedAttempt | undefined): void {
+function emitRun(context: TaskApplyContext, run: Run, growth: number, reason: string | undefined, ran: EndedAttempt | undefined): void {
   const [{ queue: name }] = run;
-  const queue = growth === 0 ? undefined : machine.queues.get(name);
-  let waiting = machine.tasks.of(name).waiting - growth * run.length;
+  const queue = growth === 0 ? undefined : context.queues.get(name);
+  let waiting = context.tasks.of(name).waiting - growth * run.length;
   for (const task of run) {
-    emitTask(machine, task, reason, ran);
-    if (queue !== undefined) noteWaiting(machine, queue, (waiting += growth));
+    emitTask(context, task, reason, ran);
+    if (queue !== undefined) noteWaiting(context, queue, (waiting += growth));
   }
 }
 
-function emitTask({ events, index, ts }: TaskMachine, task: StoredTask, reason: string | undefined, ran?: EndedAttempt): void {
+function emitTask({ events, index, ts }: TaskApplyContext, task: StoredTask, reason: string | undefined, ran?: EndedAttempt): void {
   const { id, fence, extras } = task;
   const { type, state, attempt, agent, queue, notBeforeTs } = task.shared;
   const kind = 'task';

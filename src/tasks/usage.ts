@@ -4,7 +4,7 @@ import { withAncestors } from './children.ts';
 import { isExhausted, spend } from './gates/budget.ts';
 import { maxUnits } from './limits.ts';
 import type { Queue } from './queues.ts';
-import { emitQueue, type TaskMachine } from './task-machine.ts';
+import { emitQueue, type TaskApplyContext } from './task-apply-context.ts';
 import type { StoredTask } from './stored-task.ts';
 import { type Amounts, millionthsOf, type Task } from './task.ts';
 
@@ -14,51 +14,51 @@ export type UsageReport = Readonly<Record<string, number>>;
 export const isSameUnit = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
 
 /** The amounts that count as this unit of a budget. */
-const reportedAs = ({ version }: Pick<TaskMachine, 'version'>, amounts: Amounts | undefined, unit: string): readonly number[] =>
+const reportedAs = ({ version }: Pick<TaskApplyContext, 'version'>, amounts: Amounts | undefined, unit: string): readonly number[] =>
   [...(amounts ?? [])].flatMap(([name, amount]) =>
     (version < versionWith.caselessUnits ? name === unit : isSameUnit(name, unit)) ? amount : [],
   );
 
-const amountOf = (machine: TaskMachine, amounts: Amounts | undefined, unit: string): number =>
-  Math.max(0, ...reportedAs(machine, amounts, unit));
+const amountOf = (context: TaskApplyContext, amounts: Amounts | undefined, unit: string): number =>
+  Math.max(0, ...reportedAs(context, amounts, unit));
 
 /**
  * Records what an attempt has used. Only the difference to the last report is spent, so a repeat costs nothing.
  * `isLast`: the attempt ends with this report.
  */
-export function recordUsage(machine: TaskMachine, task: StoredTask, report: UsageReport | undefined, isLast: boolean): void {
+export function recordUsage(context: TaskApplyContext, task: StoredTask, report: UsageReport | undefined, isLast: boolean): void {
   if (report === undefined) return;
   const before = task.extras?.usage?.amounts ?? new Map<string, number>();
   const all = new Map(before);
   for (const [unit, amount] of Object.entries(report))
     if (all.has(unit) || all.size < maxUnits) all.set(unit, Math.max(all.get(unit) ?? 0, millionthsOf(amount)));
   const amounts = new Map([...all].toSorted(([a], [b]) => byText(a, b)));
-  machine.tasks.move(task, { extras: { ...task.extras, usage: { amounts, isLast } } });
-  machine.batches.onUsed(task, before, amounts);
-  const costOf = (unit: string): number => amountOf(machine, amounts, unit) - amountOf(machine, before, unit);
-  charge(machine, task, ({ unit }) => costOf(unit));
-  chargePayer(machine, task, costOf);
-  if (task.extras?.parent !== undefined) chargeAncestors(machine, task, before, amounts);
+  context.tasks.move(task, { extras: { ...task.extras, usage: { amounts, isLast } } });
+  context.batches.onUsed(task, before, amounts);
+  const costOf = (unit: string): number => amountOf(context, amounts, unit) - amountOf(context, before, unit);
+  charge(context, task, ({ unit }) => costOf(unit));
+  chargePayer(context, task, costOf);
+  if (task.extras?.parent !== undefined) chargeAncestors(context, task, before, amounts);
 }
 
 /** A race and a row show the usage of all their descendants, also what those report after their ancestor's end. */
-function chargeAncestors(machine: TaskMachine, task: StoredTask, before: Amounts, now: Amounts): void {
+function chargeAncestors(context: TaskApplyContext, task: StoredTask, before: Amounts, now: Amounts): void {
   const growth = new Map([...now].map(([unit, amount]) => [unit, amount - (before.get(unit) ?? 0)]));
-  for (const ancestor of now.size === 0 ? [] : withAncestors(machine, task)) {
+  for (const ancestor of now.size === 0 ? [] : withAncestors(context, task)) {
     const { extras } = ancestor;
-    if (extras?.race !== undefined) machine.tasks.move(ancestor, { extras: { ...extras, spent: sumOf(extras.spent, growth) } });
-    else if (keepsWholeCost(machine, ancestor))
-      machine.tasks.move(ancestor, { extras: { ...extras, otherUsage: sumOf(extras?.otherUsage, growth) } });
+    if (extras?.race !== undefined) context.tasks.move(ancestor, { extras: { ...extras, spent: sumOf(extras.spent, growth) } });
+    else if (keepsWholeCost(context, ancestor))
+      context.tasks.move(ancestor, { extras: { ...extras, otherUsage: sumOf(extras?.otherUsage, growth) } });
   }
 }
 
-export const keepsWholeCost = ({ version }: Pick<TaskMachine, 'version'>, { extras }: Task): boolean =>
+export const keepsWholeCost = ({ version }: Pick<TaskApplyContext, 'version'>, { extras }: Task): boolean =>
   version >= versionWith.wholeRows && extras?.batch !== undefined;
 
 /** All that a row and its descendants have ever used. The usage of a batch is the sum over its rows. */
 export const costOfRow = (row: Pick<Task, 'extras'>): Amounts | undefined => sumOf(row.extras?.otherUsage, spentBy(row));
 
-function chargePayer({ tasks }: TaskMachine, task: StoredTask, costOf: (unit: string) => number): void {
+function chargePayer({ tasks }: TaskApplyContext, task: StoredTask, costOf: (unit: string) => number): void {
   const payer = tasks.payerOf(task);
   const units = Object.keys(payer?.extras?.budget ?? {});
   if (payer === undefined || units.every((unit) => costOf(unit) === 0)) return;
@@ -77,24 +77,27 @@ export function sumOf(first: Amounts | undefined, second: Amounts | undefined): 
 }
 
 /** An attempt that began and ends without a last report costs at least its reserve. */
-export function settleUsage(machine: TaskMachine, task: StoredTask): void {
+export function settleUsage(context: TaskApplyContext, task: StoredTask): void {
   const usage = task.extras?.usage;
-  if (usage?.isLast !== true) charge(machine, task, ({ unit, reserve }) => reserve - amountOf(machine, usage?.amounts, unit));
+  if (usage?.isLast !== true) charge(context, task, ({ unit, reserve }) => reserve - amountOf(context, usage?.amounts, unit));
 }
 
-function charge(machine: TaskMachine, task: StoredTask, costOf: Parameters<typeof spend>[2]): void {
-  const queue = machine.queues.of(task);
+function charge(context: TaskApplyContext, task: StoredTask, costOf: Parameters<typeof spend>[2]): void {
+  const queue = context.queues.of(task);
   if (queue.settings.budget === undefined) return;
-  const wasExhausted = isExhausted(queue, machine.ts);
-  spend(queue, machine.ts, costOf);
-  if (!wasExhausted && isExhausted(queue, machine.ts)) emitQueue(machine, queue.name, 'exhausted');
+  const wasExhausted = isExhausted(queue, context.ts);
+  spend(queue, context.ts, costOf);
+  if (!wasExhausted && isExhausted(queue, context.ts)) emitQueue(context, queue.name, 'exhausted');
 }
 
 /** Ended tasks by which `budgetWarnings` judges. */
 const maxSampled = 20;
 
 /** A sentence for each unit of the queue's budget that none of its newest successes has reported. */
-export function budgetWarnings(tables: Pick<TaskMachine, 'version' | 'tasks'>, { name, settings: { budget } }: Queue): readonly string[] {
+export function budgetWarnings(
+  tables: Pick<TaskApplyContext, 'version' | 'tasks'>,
+  { name, settings: { budget } }: Queue,
+): readonly string[] {
   if (budget === undefined) return [];
   const sample: StoredTask[] = [];
   for (const task of tables.tasks.of(name).ended.newestFirst()) if (sample.push(task) === maxSampled) break;

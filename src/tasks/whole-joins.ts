@@ -1,7 +1,7 @@
 import type { TaskId } from '../core/ids.ts';
 import { parentOf } from './children.ts';
 import type { ChildEnd, SavedStep } from './logbook.ts';
-import type { TaskMachine } from './task-machine.ts';
+import type { TaskApplyContext } from './task-apply-context.ts';
 import { logbookOf, type Task } from './task.ts';
 
 interface JoinedChild {
@@ -16,7 +16,7 @@ interface JoinedChild {
  * read the rest one by one.
  */
 export function* withWholeJoins(
-  tables: Pick<TaskMachine, 'tasks'>,
+  tables: Pick<TaskApplyContext, 'tasks'>,
   parent: Task,
   from: number,
   maxAdded: number,
@@ -38,7 +38,7 @@ export function* withWholeJoins(
   }
 }
 
-function outcomeText(tables: Pick<TaskMachine, 'tasks'>, parent: Task, copy: ChildEnd | undefined): string | undefined {
+function outcomeText(tables: Pick<TaskApplyContext, 'tasks'>, parent: Task, copy: ChildEnd | undefined): string | undefined {
   if (copy?.error !== undefined) return `"error":${JSON.stringify(copy.error)}`;
   if (copy?.state !== 'succeeded') return undefined;
   const child = tables.tasks.get(copy.id);

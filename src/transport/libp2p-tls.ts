@@ -4,13 +4,13 @@ import { tls } from '@libp2p/tls';
 import { toMessageStream, toNodeDuplex } from '@libp2p/tls/utils';
 import type { LinkCertificates } from './certificates.ts';
 
-type Factory = ReturnType<typeof tls>;
-type Encrypter = ReturnType<Factory>;
+type EncrypterFactory = ReturnType<typeof tls>;
+type Encrypter = ReturnType<EncrypterFactory>;
 type Secure = (...args: Parameters<Encrypter['secureInbound']>) => ReturnType<Encrypter['secureInbound']>;
 
 /** libp2p's TLS, with the node's certificate. The original makes a key and a certificate for every connection. */
 export const tlsWith =
-  (certificates: LinkCertificates): Factory =>
+  (certificates: LinkCertificates): EncrypterFactory =>
   (components) => {
     const secure =
       (isServer: boolean): Secure =>

@@ -155,7 +155,7 @@ function readEntry(r: FieldReader, dot: (reader: FieldReader) => Dot, maxVector:
 
 const anyNode = nodeId('none');
 
-// Values of the gossip keys for agents. Those for nodes are rows (`rows.ts`).
+// Values of the gossip keys for agents. Those for nodes are adverts (`adverts.ts`).
 
 /** States that an agent was heard, with its last report, which may be older. */
 export interface AgentWord {

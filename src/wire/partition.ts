@@ -8,10 +8,10 @@ import type { HealPart, HealReport } from '../partition/heal/heal-report.ts';
 import { maxListed } from '../partition/heal/heal-report.ts';
 import type { HealMessage } from '../partition/heal/heal.ts';
 import { maxDots, maxLeases, type Summary } from '../partition/heal/summary.ts';
-import type { Row } from '../partition/row.ts';
+import type { Advert } from '../partition/advert.ts';
 import { pack, partitionMark, unpackFrame } from './pack.ts';
 import { FieldReader } from './reader.ts';
-import { type Places, placesOf, readRow, rowFields, rowSignatureBytes } from './rows.ts';
+import { type Places, placesOf, readAdvert, advertFields, advertSignatureBytes } from './adverts.ts';
 
 const partitionVersion = 3;
 const chainBytes = 32;
@@ -21,10 +21,10 @@ export const maxRelayedBytes = 64 * 1024;
 const maxPartitionFrameBytes = 1024 * 1024;
 
 export type PartitionFrame =
-  /** The sender's own row first, then rows that the receiver can't get directly. */
-  | { readonly kind: 'rows'; readonly rows: readonly Row[] }
-  /** The receiver's own row, and the members at that time. A node with old files may know other members. */
-  | { readonly kind: 'own'; readonly members: readonly NodeId[]; readonly row: Row }
+  /** The sender's own advert first, then adverts that the receiver can't get directly. */
+  | { readonly kind: 'adverts'; readonly adverts: readonly Advert[] }
+  /** The receiver's own advert, and the members at that time. A node with old files may know other members. */
+  | { readonly kind: 'own'; readonly members: readonly NodeId[]; readonly advert: Advert }
   | { readonly kind: 'probe'; readonly message: DetectorMessage }
   | { readonly kind: 'heal'; readonly message: HealMessage }
   | { readonly kind: 'relay'; readonly relayed: Relayed };
@@ -42,7 +42,7 @@ export interface Relayed {
   readonly signature: Uint8Array;
 }
 
-const kinds = ['rows', 'probe', 'heal', 'relay', 'own'] as const;
+const kinds = ['adverts', 'probe', 'heal', 'relay', 'own'] as const;
 
 /** The bytes that the sender of a relayed frame signs. */
 export const signedRelayed = (clusterTag: number, { from, to, boot, seq, frame }: Omit<Relayed, 'signature'>): Uint8Array =>
@@ -78,10 +78,10 @@ export function decodePartitionFrame(
 
 function fieldsOf(frame: PartitionFrame, places: Places): readonly unknown[] {
   switch (frame.kind) {
-    case 'rows':
-      return [frame.rows.map((row) => rowFields(row, places))];
+    case 'adverts':
+      return [frame.adverts.map((advert) => advertFields(advert, places))];
     case 'own':
-      return [frame.members, ...rowFields(frame.row, placesOf(frame.members))];
+      return [frame.members, ...advertFields(frame.advert, placesOf(frame.members))];
     case 'probe': {
       const { message } = frame;
       const updates = message.updates.map(({ node, status, incarnation, by }) => [node, status, incarnation, by]);
@@ -100,14 +100,14 @@ function fieldsOf(frame: PartitionFrame, places: Places): readonly unknown[] {
 
 function readFrame(kind: PartitionFrame['kind'] | undefined, r: FieldReader, places: Places): PartitionFrame | undefined {
   switch (kind) {
-    case 'rows': {
-      const rows = r.list(places.members.length, (item) => readRow(item, places));
-      return { kind, rows: rows.filter((row) => row !== undefined) };
+    case 'adverts': {
+      const adverts = r.list(places.members.length, (item) => readAdvert(item, places));
+      return { kind, adverts: adverts.filter((advert) => advert !== undefined) };
     }
     case 'own': {
       const members = nested(r, nodesOf);
-      const row = readRow(r, placesOf(members));
-      return row && { kind, members, row };
+      const advert = readAdvert(r, placesOf(members));
+      return advert && { kind, members, advert };
     }
     case 'probe': {
       const message = readProbe(r);
@@ -123,7 +123,7 @@ function readFrame(kind: PartitionFrame['kind'] | undefined, r: FieldReader, pla
         boot: r.int(),
         seq: r.int(),
         frame: copyBytes(r.bytes(maxRelayedBytes)),
-        signature: copyBytes(r.bytes(rowSignatureBytes)),
+        signature: copyBytes(r.bytes(advertSignatureBytes)),
       };
       return from && to && { kind, relayed: { from, to, ...rest } };
     }

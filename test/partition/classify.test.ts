@@ -4,7 +4,7 @@ import { majority } from '../../src/core/quorum.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import { classify, type SplitClass, withToldSides } from '../../src/partition/classify.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
-import { groups, type Hears, nodes, Observer, row } from '../support/partition.ts';
+import { groups, type Hears, nodes, Observer, advert } from '../support/partition.ts';
 
 const all = nodes(5);
 const [n1, n2, n3, n4, n5] = all as [NodeId, NodeId, NodeId, NodeId, NodeId];
@@ -74,9 +74,9 @@ describe('partition: classes', () => {
     let seq = 0;
     for (let boot = 1; boot <= 5; boot++)
       for (const heard of [[n1, n2], [n1]]) {
-        matrix.put(row(n1, ++seq, heard), seq * 500);
-        matrix.put(row(n2, seq, heard.includes(n2) ? [n1, n2] : [n2], { boot }), seq * 500);
-        if (heard.length === 1) matrix.put(row(n2, ++seq, [n2], { boot: boot + 1 }), seq * 500);
+        matrix.put(advert(n1, ++seq, heard), seq * 500);
+        matrix.put(advert(n2, seq, heard.includes(n2) ? [n1, n2] : [n2], { boot }), seq * 500);
+        if (heard.length === 1) matrix.put(advert(n2, ++seq, [n2], { boot: boot + 1 }), seq * 500);
       }
 
     expect(matrix.hasFlapping(seq * 500)).to.equal(false);
@@ -117,22 +117,22 @@ describe('partition: classes', () => {
   });
 });
 
-describe('partition: the matrix of rows', () => {
-  it('keeps the newest row of a node: by its starts, then by its count', () => {
+describe('partition: the matrix of adverts', () => {
+  it('keeps the newest advert of a node: by its starts, then by its count', () => {
     const matrix = new Matrix();
-    expect(matrix.put(row(n1, 5, [n1, n2], { boot: 2 }), 0)).to.equal(true);
-    expect(matrix.put(row(n1, 5, [n1], { boot: 2 }), 10)).to.equal(false);
-    expect(matrix.put(row(n1, 9, [n1], { boot: 1 }), 10), 'a replayed row of an earlier life').to.equal(false);
-    expect(matrix.row(n1)?.heard).to.deep.equal([n1, n2]);
-    expect(matrix.put(row(n1, 1, [n1], { boot: 3 }), 20)).to.equal(true);
+    expect(matrix.put(advert(n1, 5, [n1, n2], { boot: 2 }), 0)).to.equal(true);
+    expect(matrix.put(advert(n1, 5, [n1], { boot: 2 }), 10)).to.equal(false);
+    expect(matrix.put(advert(n1, 9, [n1], { boot: 1 }), 10), 'a replayed advert of an earlier life').to.equal(false);
+    expect(matrix.advert(n1)?.heard).to.deep.equal([n1, n2]);
+    expect(matrix.put(advert(n1, 1, [n1], { boot: 3 }), 20)).to.equal(true);
     expect(matrix.ageMs(n1, 25)).to.equal(5);
-    expect(matrix.put(row(n1, 1, [n1], { boot: 1 }), 1020), 'its files were put back from a copy').to.equal(false);
-    expect(matrix.put(row(n1, 1, [n1], { boot: 1 }), 1021), 'and the other life was silent for a second').to.equal(true);
+    expect(matrix.put(advert(n1, 1, [n1], { boot: 1 }), 1020), 'its files were put back from a copy').to.equal(false);
+    expect(matrix.put(advert(n1, 1, [n1], { boot: 1 }), 1021), 'and the other life was silent for a second').to.equal(true);
   });
 
-  it('considers a row stale after a second, or later on a slow node', () => {
+  it('considers an advert stale after a second, or later on a slow node', () => {
     const matrix = new Matrix();
-    matrix.put(row(n1, 1, [n1]), 0);
+    matrix.put(advert(n1, 1, [n1]), 0);
     expect([matrix.isFresh(n1, 1000), matrix.isFresh(n1, 1001), matrix.isFresh(n1, 1001, 2), matrix.isFresh(n2, 0)]).to.deep.equal([
       true,
       false,
@@ -145,7 +145,7 @@ describe('partition: the matrix of rows', () => {
     const many = nodes(128);
     const [left, right] = [many.slice(0, 50), many.slice(50)];
     const matrix = new Matrix();
-    for (const node of many) matrix.put(row(node, 1, left.includes(node) ? left : right), 0);
+    for (const node of many) matrix.put(advert(node, 1, left.includes(node) ? left : right), 0);
 
     const view = classify(n1, { members: many, voters: many.slice(0, 9), byzantineQuorum: 86 }, matrix, 0);
 
@@ -157,9 +157,9 @@ describe('partition: the matrix of rows', () => {
 
   it('forgets nodes that are no longer members', () => {
     const matrix = new Matrix();
-    matrix.put(row(n5, 1, [n5]), 0);
+    matrix.put(advert(n5, 1, [n5]), 0);
     matrix.keepOnly([n1, n2]);
-    expect(matrix.row(n5)).to.equal(undefined);
+    expect(matrix.advert(n5)).to.equal(undefined);
   });
 });
 

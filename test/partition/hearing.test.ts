@@ -2,33 +2,33 @@ import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
 import { Hearing } from '../../src/partition/hearing.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
-import { nodes, row } from '../support/partition.ts';
+import { nodes, advert } from '../support/partition.ts';
 
 const [n1, n2, n3, n4] = nodes(4) as [NodeId, NodeId, NodeId, NodeId];
 
 /** At this time n2 and n3 report that they don't hear n1, and n4 that it does. */
-function rowsAt(nowMs: number, matrix = new Matrix()): Matrix {
-  for (const peer of [n2, n3]) matrix.put(row(peer, nowMs + 1, [peer]), nowMs);
-  matrix.put(row(n4, nowMs + 1, [n1, n4]), nowMs);
+function advertsAt(nowMs: number, matrix = new Matrix()): Matrix {
+  for (const peer of [n2, n3]) matrix.put(advert(peer, nowMs + 1, [peer]), nowMs);
+  matrix.put(advert(n4, nowMs + 1, [n1, n4]), nowMs);
   return matrix;
 }
 
 describe('partition: which peers hear this node', () => {
-  it('doubts the peers whose fresh rows leave this node out', () => {
-    const hearing = new Hearing(n1, rowsAt(0));
+  it('doubts the peers whose fresh adverts leave this node out', () => {
+    const hearing = new Hearing(n1, advertsAt(0));
 
     expect(hearing.doubters([n2, n3, n4], 1000)).to.deep.equal([n2, n3]);
     expect(hearing.doubters([n2, n3, n4], 1001)).to.deep.equal([]);
     expect([n2, n4].map((peer) => hearing.isMissedBy(peer, 0))).to.deep.equal([true, false]);
   });
 
-  it('believes an answer to a probe over the row, for as long as a row is fresh', () => {
-    const matrix = rowsAt(0);
+  it('believes an answer to a probe over the advert, for as long as an advert is fresh', () => {
+    const matrix = advertsAt(0);
     const hearing = new Hearing(n1, matrix);
 
     hearing.onAck(n2, 100);
     hearing.onAck(n3, 600);
-    rowsAt(1000, matrix);
+    advertsAt(1000, matrix);
 
     expect([n2, n3].map((peer) => hearing.isMissedBy(peer, 1100))).to.deep.equal([false, false]);
     expect([n2, n3].map((peer) => hearing.isMissedBy(peer, 1101))).to.deep.equal([true, false]);

@@ -3,7 +3,7 @@ import type { NodeId } from '../../src/core/ids.ts';
 import { classify } from '../../src/partition/classify.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
 import { LeaderPlace } from '../../src/partition/placement.ts';
-import { nodes, row } from '../support/partition.ts';
+import { nodes, advert } from '../support/partition.ts';
 
 const voters = nodes(3);
 const [n1, n2, n3] = voters as [NodeId, NodeId, NodeId];
@@ -13,18 +13,18 @@ const [n1, n2, n3] = voters as [NodeId, NodeId, NodeId];
  */
 function adviceTo(
   hasQuorum: boolean,
-  rows: readonly (readonly NodeId[])[],
+  adverts: readonly (readonly NodeId[])[],
   matchIndex: (voter: NodeId, lastIndex: number) => number,
   silent: readonly NodeId[] = [],
   seconds = 20,
   regainedMs = -Infinity,
 ) {
-  const all = nodes(Math.max(3, rows.length));
+  const all = nodes(Math.max(3, adverts.length));
   const matrix = new Matrix();
   const place = new LeaderPlace();
   return Array.from({ length: seconds }, (_, i) => i + 1).flatMap((second) => {
     const nowMs = second * 1000;
-    for (const [i, heard] of rows.entries()) matrix.put(row(all[i] ?? n1, second, heard), nowMs);
+    for (const [i, heard] of adverts.entries()) matrix.put(advert(all[i] ?? n1, second, heard), nowMs);
     const view = classify(n1, { members: all, voters: all, byzantineQuorum: 3 }, matrix, nowMs);
     const log = {
       lastIndex: () => second,
@@ -75,9 +75,9 @@ describe('partition: where the leader of a split belongs', () => {
 
   it('hands over to a voter that keeps up, if it is as well connected as one that is stuck', () => {
     const four = nodes(4);
-    const rows = [four.slice(0, 3), four, four, four.slice(1)];
+    const adverts = [four.slice(0, 3), four, four, four.slice(1)];
 
-    const [first] = adviceTo(true, rows, (voter, lastIndex) => (voter === n1 || voter === n3 ? lastIndex : 1));
+    const [first] = adviceTo(true, adverts, (voter, lastIndex) => (voter === n1 || voter === n3 ? lastIndex : 1));
 
     expect(first?.advice).to.deep.equal({ transferTo: n3 });
   });
@@ -94,9 +94,9 @@ describe('partition: where the leader of a split belongs', () => {
 
   it('has a leader resign that has lost its quorum, once too few voters get its entries', () => {
     const five = nodes(5);
-    const rows = [[n1, n2], five, five.slice(1), five.slice(1), five.slice(1)];
+    const adverts = [[n1, n2], five, five.slice(1), five.slice(1), five.slice(1)];
 
-    const [first] = adviceTo(false, rows, (voter, lastIndex) => (voter === n1 || voter === n2 ? lastIndex : 0));
+    const [first] = adviceTo(false, adverts, (voter, lastIndex) => (voter === n1 || voter === n2 ? lastIndex : 0));
 
     expect(first).to.deep.equal({ second: 3, advice: 'resign' });
   });
@@ -119,14 +119,14 @@ describe('partition: where the leader of a split belongs', () => {
 
   it('does not hand over for a voter that the better-connected one misses too', () => {
     const five = nodes(5);
-    const rows = [five.slice(0, 3), five.slice(0, 4), five.slice(0, 4), five.slice(1, 4), five.slice(4)];
+    const adverts = [five.slice(0, 3), five.slice(0, 4), five.slice(0, 4), five.slice(1, 4), five.slice(4)];
 
-    expect(adviceTo(true, rows, (voter, lastIndex) => (voter === five[4] ? 0 : lastIndex))).to.deep.equal([]);
+    expect(adviceTo(true, adverts, (voter, lastIndex) => (voter === five[4] ? 0 : lastIndex))).to.deep.equal([]);
   });
 
   it('counts the time of a stuck voter from scratch after another node has led', () => {
     const matrix = new Matrix();
-    for (const [i, heard] of cutFromN3.entries()) matrix.put(row(voters[i] ?? n1, 1, heard), 0);
+    for (const [i, heard] of cutFromN3.entries()) matrix.put(advert(voters[i] ?? n1, 1, heard), 0);
     const view = classify(n1, { members: voters, voters, byzantineQuorum: 3 }, matrix, 0);
     const log = {
       lastIndex: () => 5,

@@ -1,15 +1,15 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
-import { gossipPace } from '../../src/partition/row.ts';
-import { nodes, row } from '../support/partition.ts';
+import { gossipPace } from '../../src/partition/advert.ts';
+import { nodes, advert } from '../support/partition.ts';
 
 const all = nodes(3);
 const [n1, n2, n3] = all as [NodeId, NodeId, NodeId];
 
-/** Puts a row whose number is its time. */
+/** Puts an advert whose number is its time. */
 const tell = (matrix: Matrix, node: NodeId, nowMs: number, heard: readonly NodeId[], boot = 1): boolean =>
-  matrix.put(row(node, nowMs + 1, heard, { boot }), nowMs);
+  matrix.put(advert(node, nowMs + 1, heard, { boot }), nowMs);
 
 /** n1 loses n2 at each of these times, and hears it again just before the next. */
 function lostAt(...timesMs: readonly number[]): Matrix {
@@ -21,8 +21,8 @@ function lostAt(...timesMs: readonly number[]): Matrix {
   return matrix;
 }
 
-describe('partition: links by the rows', () => {
-  it('connects two nodes only while both have fresh rows that name each other', () => {
+describe('partition: links by the adverts', () => {
+  it('connects two nodes only while both have fresh adverts that name each other', () => {
     const matrix = new Matrix();
     tell(matrix, n1, 0, all);
     tell(matrix, n2, 500, all);
@@ -37,16 +37,16 @@ describe('partition: links by the rows', () => {
     expect(links(1001, 2)).to.deep.equal([true, false, true]);
     tell(matrix, n3, 900, all);
     expect(links(1001, 2)).to.deep.equal([true, true, true]);
-    expect(matrix.graph(nodes(4), 1001, 2).nodes, 'a new member without a row').to.have.length(4);
+    expect(matrix.graph(nodes(4), 1001, 2).nodes, 'a new member without an advert').to.have.length(4);
   });
 
-  it('takes a row that repeats the last one as a sign of life', () => {
+  it('takes an advert that repeats the last one as a sign of life', () => {
     const matrix = new Matrix();
     tell(matrix, n1, 0, all);
 
     expect(tell(matrix, n1, 900, all)).to.equal(true);
     expect(tell(matrix, n1, 950, [n1])).to.equal(true);
-    expect([matrix.row(n1)?.seq, matrix.ageMs(n1, 1000), matrix.ageMs(n1, 900), matrix.ageMs(n2, 0)]).to.deep.equal([
+    expect([matrix.advert(n1)?.seq, matrix.ageMs(n1, 1000), matrix.ageMs(n1, 900), matrix.ageMs(n2, 0)]).to.deep.equal([
       951,
       50,
       0,
@@ -54,7 +54,7 @@ describe('partition: links by the rows', () => {
     ]);
   });
 
-  it('keeps rows from the gossip fresh for four seconds', () => {
+  it('keeps adverts from the gossip fresh for four seconds', () => {
     const matrix = new Matrix();
     matrix.pace = gossipPace;
     tell(matrix, n1, 0, all);
@@ -62,7 +62,7 @@ describe('partition: links by the rows', () => {
     expect([matrix.isFresh(n1, 4000), matrix.isFresh(n1, 4001)]).to.deep.equal([true, false]);
   });
 
-  it('lists the other nodes whose fresh rows miss a node', () => {
+  it('lists the other nodes whose fresh adverts miss a node', () => {
     const matrix = new Matrix();
     const [, , , n4 = n1] = nodes(4);
     tell(matrix, n4, 0, [n4]);
@@ -73,7 +73,7 @@ describe('partition: links by the rows', () => {
     expect(matrix.missedBy(n1, 1500)).to.deep.equal([n3]);
   });
 
-  it('takes vanished nodes for connected if their last rows name each other, and came within a second', () => {
+  it('takes vanished nodes for connected if their last adverts name each other, and came within a second', () => {
     const wereConnected = (secondMs: number, heard: readonly NodeId[]): boolean => {
       const matrix = new Matrix();
       tell(matrix, n1, 2000, all);
@@ -86,7 +86,7 @@ describe('partition: links by the rows', () => {
     expect(new Matrix().formerGraph([n1, n2]).isUp(n1, n2)).to.equal(false);
   });
 
-  it('calls a link one-way only by a row that came 100 ms after the loss of the other direction', () => {
+  it('calls a link one-way only by an advert that came 100 ms after the loss of the other direction', () => {
     const matrix = lostAt(1000);
 
     tell(matrix, n2, 1099, all);
@@ -95,7 +95,7 @@ describe('partition: links by the rows', () => {
     expect(matrix.oneWay(all, 1100)).to.deep.equal([{ heard: n1, hearing: n2 }]);
   });
 
-  it('keeps the time of a loss while the row changes in other links', () => {
+  it('keeps the time of a loss while the advert changes in other links', () => {
     const matrix = lostAt(1000);
     tell(matrix, n2, 1100, all);
 
@@ -104,7 +104,7 @@ describe('partition: links by the rows', () => {
     expect(matrix.oneWay(all, 1200)).to.deep.equal([{ heard: n1, hearing: n2 }]);
   });
 
-  it('calls a link one-way at once if the other direction has never worked, and by default only by rows of the last second', () => {
+  it('calls a link one-way at once if the other direction has never worked, and by default only by adverts of the last second', () => {
     const matrix = new Matrix();
     tell(matrix, n1, 0, [n1]);
     tell(matrix, n2, 0, [n1, n2]);
@@ -148,7 +148,7 @@ describe('partition: links by the rows', () => {
     ).to.deep.equal([false, true]);
   });
 
-  it('counts no loss for the peers that the first row after a restart lacks', () => {
+  it('counts no loss for the peers that the first advert after a restart lacks', () => {
     const matrix = new Matrix();
     tell(matrix, n1, 0, all);
     tell(matrix, n1, 10, [n1], 2);
@@ -167,7 +167,7 @@ describe('partition: links by the rows', () => {
 
     expect([held.misses(n1, n2, 14_000), held.misses(n1, n2, 14_001)]).to.deep.equal([false, true]);
     expect([n2, n3].map((peer) => lostAt(1000).misses(n1, peer, 1000))).to.deep.equal([true, false]);
-    expect(lostAt(1000).misses(n1, n2, 2001), 'by an old row').to.equal(false);
+    expect(lostAt(1000).misses(n1, n2, 2001), 'by an old advert').to.equal(false);
   });
 
   it('remembers when a node heard a lost peer again, and not when it met one', () => {
@@ -178,7 +178,7 @@ describe('partition: links by the rows', () => {
     expect([met.regainedMs(n1), met.regainedMs(n2), lostAt(1000, 2000).regainedMs(n1)]).to.deep.equal([-Infinity, -Infinity, 1999]);
   });
 
-  it('keeps the rows of members when another one leaves, and draws the graph without it', () => {
+  it('keeps the adverts of members when another one leaves, and draws the graph without it', () => {
     const matrix = new Matrix();
     for (const node of all) tell(matrix, node, 0, all);
 

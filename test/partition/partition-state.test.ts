@@ -47,7 +47,7 @@ describe('partition: states', () => {
     }
   });
 
-  it('classifies within a second of the last row', () => {
+  it('classifies within a second of the last advert', () => {
     const watcher = new Watcher(n1);
     watcher.run(700, groups('1,2/3,4,5'));
     expect(watcher.watch.standing).to.include({ state: 'minority', class: 'complete' });

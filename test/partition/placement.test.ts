@@ -4,19 +4,19 @@ import { campaignDelay, isMisplaced, mayLead, preferredLeaders } from '../../src
 import { relayBudget, relayFor } from '../../src/partition/relay.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
 import { ReachGraph } from '../../src/partition/reach-graph.ts';
-import { groups, nodes, row } from '../support/partition.ts';
+import { groups, nodes, advert } from '../support/partition.ts';
 
 const all = nodes(5);
 const [n1, n2, n3, n4, n5] = all as [NodeId, NodeId, NodeId, NodeId, NodeId];
 
 describe('partition: which node should lead', () => {
-  it('grants no pre-vote to a candidate whose fresh row shows no majority', () => {
+  it('grants no pre-vote to a candidate whose fresh advert shows no majority', () => {
     const matrix = new Matrix();
-    expect(mayLead(n1, matrix, 0), 'no row').to.equal(true);
-    matrix.put(row(n1, 1, [n1, n2], { electable: false }), 0);
+    expect(mayLead(n1, matrix, 0), 'no advert').to.equal(true);
+    matrix.put(advert(n1, 1, [n1, n2], { electable: false }), 0);
     expect(mayLead(n1, matrix, 0)).to.equal(false);
-    expect(mayLead(n1, matrix, 1001), 'a stale row').to.equal(true);
-    matrix.put(row(n1, 2, [n1, n2], { electable: true }), 0);
+    expect(mayLead(n1, matrix, 1001), 'a stale advert').to.equal(true);
+    matrix.put(advert(n1, 2, [n1, n2], { electable: true }), 0);
     expect(mayLead(n1, matrix, 0), 'two are enough in its configuration').to.equal(true);
   });
 
@@ -66,7 +66,7 @@ describe('partition: relays', () => {
       [n3, 1],
       [n4, 1],
     ] as const)
-      scored.put(row(node, 1, [], { score }), 0);
+      scored.put(advert(node, 1, [], { score }), 0);
     expect(relayFor(n1, n5, graph, scored)).to.equal(n3);
     const ring = new ReachGraph(
       nodes(6),
@@ -99,9 +99,9 @@ describe('partition: choices among equals', () => {
     for (const members of orders) expect(relayFor(n1, n2, new ReachGraph(members, hears), new Matrix())).to.equal(n3);
   });
 
-  it('takes a relay without a row for healthy', () => {
+  it('takes a relay without an advert for healthy', () => {
     const matrix = new Matrix();
-    matrix.put(row(n3, 1, all, { score: 1 }), 0);
+    matrix.put(advert(n3, 1, all, { score: 1 }), 0);
 
     expect(relayFor(n1, n2, new ReachGraph(all, groups('1,3,4/2,3,4')), matrix)).to.equal(n4);
   });

@@ -3,7 +3,7 @@ import type { NodeId } from '../../src/core/ids.ts';
 import { SplitHistory } from '../../src/partition/split-history.ts';
 import type { SplitClass } from '../../src/partition/classify.ts';
 import { emptyPart, type HealReport } from '../../src/partition/heal/heal-report.ts';
-import { nodes, row } from '../support/partition.ts';
+import { nodes, advert } from '../support/partition.ts';
 
 const [n1, n2, n3] = nodes(3) as [NodeId, NodeId, NodeId];
 
@@ -215,11 +215,11 @@ describe('partition: a record and its report', () => {
     expect(history.open?.sides).to.deep.equal([[n1, n2, n3]]);
   });
 
-  it('calls a split one-way if the lost node has sent rows meanwhile, and has nothing to heal', () => {
-    const classAfter = (seq: number, more: Parameters<typeof row>[3], kind: 'node-loss' | 'complete' | 'flapping' = 'node-loss') => {
+  it('calls a split one-way if the lost node has sent adverts meanwhile, and has nothing to heal', () => {
+    const classAfter = (seq: number, more: Parameters<typeof advert>[3], kind: 'node-loss' | 'complete' | 'flapping' = 'node-loss') => {
       const history = withLostNode();
       history.classified(kind, [[n1, n2], [n3]], 500);
-      history.onReturn(row(n3, seq, [n1, n2, n3], more), row(n3, 10, [n1, n2, n3]));
+      history.onReturn(advert(n3, seq, [n1, n2, n3], more), advert(n3, 10, [n1, n2, n3]));
       return history.open?.class;
     };
 
@@ -250,11 +250,11 @@ describe('partition: a record and its report', () => {
     expect([next.splits[0]?.class, next.open?.class]).to.deep.equal(['node-loss', 'none']);
   });
 
-  it('notes each link that a row has lost or regained', () => {
+  it('notes each link that an advert has lost or regained', () => {
     const history = withLostNode();
 
-    history.noteEdges(row(n1, 1, [n1, n2]), [n1, n2], 500);
-    history.noteEdges(row(n1, 2, [n1, n3]), [n1, n2], 600);
+    history.noteEdges(advert(n1, 1, [n1, n2]), [n1, n2], 500);
+    history.noteEdges(advert(n1, 2, [n1, n3]), [n1, n2], 600);
 
     expect(history.open?.happenings).to.deep.equal([
       { kind: 'edge', node: n1, peer: n2, heard: false, atMs: 600 },

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { nodeId } from '../../src/core/ids.ts';
-import { accepted } from '../../src/state/machine.ts';
+import { accepted } from '../../src/state/apply-context.ts';
 import { command } from '../../src/state/command.ts';
 import { readCommand } from '../../src/state/commands.ts';
 import { Flaw, since, text, whole } from '../../src/state/field.ts';

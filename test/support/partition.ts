@@ -1,11 +1,11 @@
 import { nodeId, type NodeId } from '../../src/core/ids.ts';
 import { classify, type View } from '../../src/partition/classify.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
-import type { Row } from '../../src/partition/row.ts';
+import type { Advert } from '../../src/partition/advert.ts';
 
 export const nodes = (count: number): NodeId[] => Array.from({ length: count }, (_, i) => nodeId(`n${i + 1}`));
 
-export const row = (node: NodeId, seq: number, heard: readonly NodeId[], more: Partial<Row> = {}): Row => ({
+export const advert = (node: NodeId, seq: number, heard: readonly NodeId[], more: Partial<Advert> = {}): Advert => ({
   node,
   boot: 1,
   seq,
@@ -30,7 +30,8 @@ export function groups(text: string): Hears {
 }
 
 /**
- * The matrix of one node. Every 50 ms it gets the rows of all nodes that reach it, directly or through others (gossip).
+ * The matrix of one node. Every 50 ms it gets the adverts of all nodes that reach it, directly or through others
+ * (gossip).
  */
 export class Observer {
   readonly matrix = new Matrix();
@@ -50,7 +51,7 @@ export class Observer {
       this.#seq++;
       for (const node of this.#telling(hears, dead))
         this.matrix.put(
-          row(
+          advert(
             node,
             this.#seq,
             this.members.filter((peer) => peer === node || (hears(node, peer) && !dead.includes(peer))),

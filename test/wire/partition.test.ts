@@ -2,14 +2,16 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { maxIncarnation } from '../../src/detector/messages.ts';
 import { decodePartitionFrame, encodePartitionFrame, isPartitionFrame } from '../../src/wire/partition.ts';
-import { placesOf } from '../../src/wire/rows.ts';
+import { placesOf } from '../../src/wire/adverts.ts';
 import { frames, n1, n2, places, update } from '../support/wire/sample-partition-frames.ts';
 
 describe('wire: frames of partitions', () => {
-  it('have no row of a start that no node can count', () => {
-    const beyond = frames.flatMap((frame) => (frame.kind === 'rows' ? frame.rows.map((row) => ({ ...row, boot: 2 ** 21 })) : []));
+  it('have no advert of a start that no node can count', () => {
+    const beyond = frames.flatMap((frame) =>
+      frame.kind === 'adverts' ? frame.adverts.map((advert) => ({ ...advert, boot: 2 ** 21 })) : [],
+    );
 
-    const bytes = encodePartitionFrame(7, places, { kind: 'rows', rows: beyond.slice(0, 1) });
+    const bytes = encodePartitionFrame(7, places, { kind: 'adverts', adverts: beyond.slice(0, 1) });
 
     expect(decodePartitionFrame(7, places, bytes)).to.equal('malformed');
   });
@@ -23,7 +25,7 @@ describe('wire: frames of partitions', () => {
   });
 
   it('are refused in a word: another cluster, another list of members, not a frame, too large', () => {
-    const bytes = encodePartitionFrame(7, places, frames[0] ?? { kind: 'rows', rows: [] });
+    const bytes = encodePartitionFrame(7, places, frames[0] ?? { kind: 'adverts', adverts: [] });
     expect(decodePartitionFrame(8, places, bytes)).to.equal('cluster');
     expect(decodePartitionFrame(7, placesOf([n1, n2]), bytes)).to.equal('members');
     expect(decodePartitionFrame(7, places, bytes.subarray(0, 9))).to.equal('malformed');

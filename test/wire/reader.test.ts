@@ -4,7 +4,7 @@ import { nodeId } from '../../src/core/ids.ts';
 import { pack, partitionMark } from '../../src/wire/pack.ts';
 import { decodePartitionFrame } from '../../src/wire/partition.ts';
 import { FieldReader } from '../../src/wire/reader.ts';
-import { placesOf } from '../../src/wire/rows.ts';
+import { placesOf } from '../../src/wire/adverts.ts';
 
 describe('wire: invalid fields, each of which may cost an exception', () => {
   const empty = Array.from({ length: 100 }, () => '');

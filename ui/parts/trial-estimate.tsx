@@ -1,4 +1,4 @@
-import { estimatedTime, estimatedUsage, isTimed, maxTimedRows, shareText } from '../../src/table/trial.ts';
+import { estimatedTime, estimatedUsage, hasMeasuredTime, maxTimedRows, shareText } from '../../src/table/trial.ts';
 import type { Agent, Batch, Rows, Task } from '../data/answers.ts';
 import { batchPath } from '../data/changes.ts';
 import { useRead } from '../data/reading.ts';
@@ -25,7 +25,7 @@ function unlessMissing(error: unknown): undefined {
 async function estimateOf(batch: Batch): Promise<string | undefined> {
   const { id, trialOf, submitted, counts, disputed = 0 } = batch;
   if (trialOf === undefined || counts.waiting + counts.running > disputed) return undefined;
-  const timed = (await get<Rows>(`${batchPath(id)}/rows`, { limit: maxTimedRows })).items.filter(isTimed);
+  const timed = (await get<Rows>(`${batchPath(id)}/rows`, { limit: maxTimedRows })).items.filter(hasMeasuredTime);
   if (timed.length === 0) return undefined;
   const further = trialOf - submitted;
   const { ms, slots } = await estimatedTime(timed, further, {

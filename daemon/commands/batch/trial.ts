@@ -3,7 +3,7 @@ import type { PayloadList } from '../../../src/client/calls/row-feed.ts';
 import { taskAnswer } from '../../../src/contract/answers/tasks.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { columnsOfTable, type TableRow } from '../../../src/table/result-columns.ts';
-import { estimatedTime, estimatedUsage, isTimed, maxTimedRows } from '../../../src/table/trial.ts';
+import { estimatedTime, estimatedUsage, hasMeasuredTime, maxTimedRows } from '../../../src/table/trial.ts';
 import { spanText } from '../../../src/tasks/gates/gate.ts';
 import { type BatchAnswer, readBatch } from '../../cli/answers/batches.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
@@ -54,7 +54,7 @@ export async function reportTrial(batch: BatchAnswer, trial: Trial, session: Ses
   printer.note(summaryOf(batch));
   if (batch.submitted >= trial.total) return printer.note(`The file has no further rows`);
   const timed: TableRow[] = [];
-  for await (const rows of pages()) timed.push(...rows.filter(isTimed).slice(0, maxTimedRows - timed.length));
+  for await (const rows of pages()) timed.push(...rows.filter(hasMeasuredTime).slice(0, maxTimedRows - timed.length));
   if (trial.unpaid === 0) printer.note('All other rows can be reused, and cost nothing');
   else if (timed.length === 0)
     printer.note(`No estimate for the ${count(trial.unpaid, 'row')} left to run, because none of these rows has run and succeeded`);

@@ -5,7 +5,7 @@ import { factLines } from '../../cli/facts.ts';
 import { openSession } from '../../cli/session.ts';
 import type { Drilled } from '../../dev/drill.ts';
 import { spanText } from '../../dr/reports.ts';
-import { type DrillOptions, reportedDrill } from '../../dr/drill.ts';
+import { type DrillOptions, runDrillAndReport } from '../../dr/drill.ts';
 
 /** `dr drill`. */
 export function addDrill(dr: Command, context: Context): void {
@@ -17,7 +17,7 @@ export function addDrill(dr: Command, context: Context): void {
     .addHelpText('after', example('quorate dr drill /var/backups/quorate'))
     .action(async (copies: string, flags: DrillOptions, command: Command) => {
       const session = openSession(command, context);
-      const drilled = await reportedDrill(session, copies, flags);
+      const drilled = await runDrillAndReport(session, copies, flags);
       session.printer.value(drilled, () => textOf(drilled));
     });
 }

@@ -2,7 +2,7 @@ import type { PromotionPorts } from '../../../src/replica/leader/promotions.ts';
 import type { OutboxPorts } from '../../../src/replica/outbox.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import { encodePartitionFrame, type PartitionFrame } from '../../../src/wire/partition.ts';
-import type { Places } from '../../../src/wire/rows.ts';
+import type { Places } from '../../../src/wire/adverts.ts';
 import type { FramesAreReadAsSent } from './frames.ts';
 import { LeaderChecks, type LeaderFacts } from './leader.ts';
 import { CheckedOutbox } from './outbox.ts';

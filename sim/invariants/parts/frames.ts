@@ -1,7 +1,7 @@
-import type { Row } from '../../../src/partition/row.ts';
+import type { Advert } from '../../../src/partition/advert.ts';
 import { decodeFrame, type Frame } from '../../../src/wire/frames.ts';
 import { decodePartitionFrame, type PartitionFrame } from '../../../src/wire/partition.ts';
-import { type Places, placesOf } from '../../../src/wire/rows.ts';
+import { type Places, placesOf } from '../../../src/wire/adverts.ts';
 import { hold } from '../../violation.ts';
 import { differenceOf } from '../difference.ts';
 
@@ -76,10 +76,10 @@ function check(sent: Frame | PartitionFrame, bytes: Uint8Array, decode: (bytes: 
   hold(flaw === undefined, 'frames-are-read-as-sent', () => `the frame ${sent.kind}${flaw}`);
 }
 
-/** Rows name only members, heads have no term, and times are whole milliseconds. */
+/** Adverts name only members, heads have no term, and times are whole milliseconds. */
 function asTold(frame: PartitionFrame, places: Places): PartitionFrame {
-  if (frame.kind === 'rows') return { ...frame, rows: frame.rows.map((row) => among(places, row)) };
-  if (frame.kind === 'own') return { ...frame, row: among(placesOf(frame.members), frame.row) };
+  if (frame.kind === 'adverts') return { ...frame, adverts: frame.adverts.map((advert) => among(places, advert)) };
+  if (frame.kind === 'own') return { ...frame, advert: among(placesOf(frame.members), frame.advert) };
   if (frame.kind !== 'heal') return frame;
   const { message } = frame;
   if (message.type === 'Summary') {
@@ -95,8 +95,8 @@ function asTold(frame: PartitionFrame, places: Places): PartitionFrame {
 
 const whole = (ms: number): number => Math.max(0, Math.round(ms));
 
-const among = ({ members }: Places, row: Row): Row => ({
-  ...row,
-  heard: members.filter((node) => row.heard.includes(node)),
-  leader: members.find((node) => node === row.leader),
+const among = ({ members }: Places, advert: Advert): Advert => ({
+  ...advert,
+  heard: members.filter((node) => advert.heard.includes(node)),
+  leader: members.find((node) => node === advert.leader),
 });

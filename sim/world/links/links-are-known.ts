@@ -29,7 +29,7 @@ const releaseMs = 1000;
 /** The longest silence between two nodes that have a relay. */
 const relayUs = 1_000_000;
 
-/** After other faults, a node may rightly drop frames or rows that reach it. */
+/** After other faults, a node may rightly drop frames or adverts that reach it. */
 const plainFaults: ReadonlySet<Action['kind']> = new Set([
   ...(['split', 'cut', 'bridge', 'clog', 'shatter', 'ambush', 'crash', 'kill', 'stop', 'pause'] as const),
   ...(['fail', 'full', 'slow', 'clock', 'drift', 'transfer', 'members', 'silence'] as const),
@@ -95,7 +95,7 @@ export class LinksAreKnown implements Invariant {
     const losses = this.#losses.get(process) ?? new Map<NodeId, readonly number[]>();
     const times = [...(losses.get(peer) ?? []), listenedMs(process)];
     this.#losses.set(process, losses.set(peer, times));
-    // The first row after a pause may miss a peer whose link was not lost.
+    // The first advert after a pause may miss a peer whose link was not lost.
     this.#mayFlap ||= times.length + Math.min(1, this.#world.counts.pauses) >= 3;
   }
 
@@ -172,9 +172,9 @@ export class LinksAreKnown implements Invariant {
     // The reports of another build may have other fields.
     if (!(node instanceof Assembly)) return;
     checkView(node, network);
-    // Rows also lose the members that are removed.
+    // Adverts also lose the members that are removed.
     const mayFlap = (this.#mayFlap || this.#world.observer.changeIndex > 0) && stableUs < slowHoldUs;
-    // Only a closed connection is noticed so soon that a last row could tell of it.
+    // Only a closed connection is noticed so soon that a last advert could tell of it.
     const isSudden = this.#changedUs - this.#wholeUs < 1.4 * lookUs && this.#world.counts.crashes === 0;
     if (!mayFlap && !this.#isNew(node.replica.id)) checkStanding(node, network, isSudden);
   }

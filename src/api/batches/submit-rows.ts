@@ -6,7 +6,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import { lackInQueue } from '../../state/admission.ts';
 import { maxRowsLike, queueOfRows } from '../../state/commands/submit-rows.ts';
-import type { CommandOutcome } from '../../state/machine.ts';
+import type { CommandOutcome } from '../../state/apply-context.ts';
 import { inputConflict } from '../../state/row-rules.ts';
 import { submissionOf } from '../../state/submission.ts';
 import type { Submission } from '../../state/work-fields.ts';

@@ -111,7 +111,7 @@ export const asksForWebSocket = ({ headers }: IncomingMessage): boolean => heade
 /** Whether a request of this connection is unanswered. */
 export const isAnswering = (socket: Duplex): boolean => newest.get(socket)?.closed === false;
 
-/** An idle connection must not keep its last response, and with it the request and all that has served it. */
+/** Drops the socket's references to a finished response, so that an idle connection keeps no request in memory. */
 function forget(this: ServerResponse): void {
   const { socket } = this.req;
   if (answers.get(socket) === this) answers.delete(socket);

@@ -2,7 +2,16 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { maxValueLength } from '../../state/bounds.ts';
 import type { LockGrant } from '../../state/locking.ts';
 import { failedWith, nodeTooOld } from '../answers.ts';
-import { checkChange, checkKeyName, checkLength, checkTransaction, checkVersion, checkWrite, freshnessOf, grantIn } from '../arguments.ts';
+import {
+  checkChange,
+  checkKeyName,
+  checkLength,
+  checkTransaction,
+  checkVersion,
+  checkWrite,
+  freshnessOf,
+  checkedGrant,
+} from '../arguments.ts';
 import { type KeyListing, withFirstPage, withPutWith } from '../legacy.ts';
 import type { CallOptions, KeyChange, KeyRecord, ReadOptions, WriteOptions } from '../types.ts';
 import { warnOnce } from '../warnings.ts';
@@ -93,7 +102,7 @@ export const keyCalls = (via: Requester) =>
         checkWrite(options, 'ttlMs');
         const { ifVersion, ttlMs } = options;
         return {
-          command: { op: 'PutKey', key, value, ifVersion, ttlMs, ifHeld: grantIn(options) },
+          command: { op: 'PutKey', key, value, ifVersion, ttlMs, ifHeld: checkedGrant(options) },
           answer: ({ index }) => ({ version: index }),
         };
       }),
@@ -106,7 +115,7 @@ export const keyCalls = (via: Requester) =>
     delete: async (key: string, options: ConditionalOptions = {}): Promise<void> => {
       checkKeyName(key);
       checkWrite(options);
-      await via.write({ op: 'DeleteKey', key, ifVersion: options.ifVersion, ifHeld: grantIn(options) }, options);
+      await via.write({ op: 'DeleteKey', key, ifVersion: options.ifVersion, ifHeld: checkedGrant(options) }, options);
     },
     /**
      * Writes, deletes and checks up to 128 keys, all or none. If a version differs, fails with `version_mismatch`, and
@@ -119,7 +128,7 @@ export const keyCalls = (via: Requester) =>
         {
           op: 'TransactKeys',
           changes: changes.map(({ key, value, delete: isDelete = false, ifVersion }) => ({ key, value, delete: isDelete, ifVersion })),
-          ifHeld: grantIn(options),
+          ifHeld: checkedGrant(options),
         },
         options,
       );

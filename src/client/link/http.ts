@@ -30,9 +30,11 @@ const absences = 60_000 / resumeMs;
 /** Before a download begins, the node may have to write a snapshot of a large state. */
 const [downloadAnswerMs, downloadSilenceMs] = [120_000, 60_000];
 
-/** Failures in a row that end a reader of events: before its first stream, by default three at each node, and later. */
+/** How many consecutive failures end an event stream. */
 interface Tries {
+  /** Before the stream has opened. The default is three for each node. */
   readonly atFirst?: number | undefined;
+  /** After it has opened. */
   readonly later: number;
 }
 

@@ -36,7 +36,7 @@ interface DirectoryOptions {
 interface ListSource {
   /** The endpoint at which the signer has proved that it may get the token. */
   readonly provenAt?: string;
-  /** The endpoint to remember as the last one that answered. A side check leaves that as it is. */
+  /** The endpoint that has sent the list. If absent, the last endpoint that answered stays remembered. */
   readonly answered?: string;
 }
 

@@ -4,7 +4,7 @@ import { unavailable } from '../execution/unavailable.ts';
 import { briefReasonOf, type CommandEnd } from './flag-command.ts';
 import type { ChangeParts } from './options.ts';
 import type { Origin } from './origin.ts';
-import { tryBase } from './trial.ts';
+import { tryBase } from './fresh-check.ts';
 
 // Tells the faults of a base or of the machine from those of a change.
 

@@ -24,10 +24,10 @@ import { revisionOf } from './origin.ts';
 import { type ChangeProgress, ProgressKeeper } from './progress.ts';
 import { resolutionOf } from './resolution.ts';
 import { stepOf } from './run-step.ts';
-import { runTrial, type TrialOutcome, tryBase, undisturbed } from './trial.ts';
+import { runFreshCheck, type CheckOutcome, tryBase, undisturbed } from './fresh-check.ts';
 
 /** The value of a check's step. Its fence names the branch, so a run that repeats the end makes no second one. */
-interface Verdict extends TrialOutcome {
+interface Verdict extends CheckOutcome {
   /** The worker that ends the task may have another `--check`. */
   readonly command: string | undefined;
   readonly commit: string;
@@ -144,7 +144,7 @@ export class ChangeRun {
       return '';
     const subject = { commit, base, shownFolder: this.#opened.worktree.folder, upTo: 'check' } as const;
     const outcome = await stepOf(this.#execution, `check-0-${commit.slice(0, 12)}`, () =>
-      undisturbed(this.#parts, this.#execution, () => runTrial(this.#parts, this.#execution, subject)),
+      undisturbed(this.#parts, this.#execution, () => runFreshCheck(this.#parts, this.#execution, subject)),
     );
     return outcome.failure === undefined ? '' : `\n\n${checkFeedback(outcome, [])}`;
   }

@@ -10,7 +10,7 @@ import { submodulesIn } from '../git/worktree-files.ts';
 import { ruleOutSetupFault } from './base-faults.ts';
 import type { ChangeWorkspace } from './change-workspace.ts';
 import type { ChangeParts } from './options.ts';
-import { runCheck, runTrial, type TrialOutcome, undisturbed } from './trial.ts';
+import { runCheck, runFreshCheck, type CheckOutcome, undisturbed } from './fresh-check.ts';
 
 /** Judges the commit of a change. Nothing that the check writes becomes part of the change. */
 export async function checkCommit(
@@ -18,7 +18,7 @@ export async function checkCommit(
   execution: Execution,
   opened: ChangeWorkspace,
   commit: string,
-): Promise<TrialOutcome> {
+): Promise<CheckOutcome> {
   const { setup, check, checkIn } = parts.options;
   const {
     origin,
@@ -34,7 +34,7 @@ export async function checkCommit(
       return outcome;
     });
   const outcome = await undisturbed(parts, execution, () =>
-    runTrial(parts, execution, { commit, base: origin.commit, shownFolder: opened.worktree.folder, upTo: 'check' }),
+    runFreshCheck(parts, execution, { commit, base: origin.commit, shownFolder: opened.worktree.folder, upTo: 'check' }),
   );
   if (outcome.failedAt === 'setup') await ruleOutSetupFault(parts, execution, origin);
   return outcome;

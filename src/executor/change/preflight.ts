@@ -15,7 +15,7 @@ import { environmentWarnings } from './environment-warnings.ts';
 import { briefReasonOf, changeEnv, reasonOf } from './flag-command.ts';
 import type { ChangeOptions, ChangeParts } from './options.ts';
 import { withPort } from './ports.ts';
-import { tryBase } from './trial.ts';
+import { tryBase } from './fresh-check.ts';
 
 // A worker looks for the faults of its environment at its start, while its user is still there to read about them.
 

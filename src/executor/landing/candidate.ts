@@ -1,6 +1,6 @@
 import { replayChange } from '../git/merge.ts';
 import type { Repository } from '../git/repository.ts';
-import { type ChangeEdits, type ChangePresence, claimsIn, presenceIn, trailerOf } from './presence.ts';
+import { type ChangeEdits, type ChangePresence, findCopies, presenceIn, trailerOf } from './presence.ts';
 
 export interface LandableChange extends ChangeEdits {
   /** The message of a copy. */
@@ -37,7 +37,7 @@ export async function successorOn(
   earlier: string,
   head: string,
 ): Promise<LandingCandidate> {
-  const [pushed] = await claimsIn(repository, change, head);
+  const [pushed] = await findCopies(repository, change, head);
   if (pushed !== undefined) return { is: 'there', commit: pushed };
   const step = await repository.commit(`${change.commit}^{tree}`, [earlier], 'The revision');
   const { commit: replayed, conflicts } = await replayChange(repository, { base: earlier, commit: step }, head);

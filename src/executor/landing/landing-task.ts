@@ -13,14 +13,14 @@ import { withPort } from '../change/ports.ts';
 import { errorOfAttempt, unlessPaused } from '../change/run-step.ts';
 import type { Execution } from '../execution/execution.ts';
 import { thisMachine } from '../process/machine.ts';
-import { TargetAudit } from './audit.ts';
+import { NoteReconciler } from './note-reconciler.ts';
 import { LandingGate } from './gate.ts';
 import { LandingLink } from './landing-link.ts';
 import { MergeQueue } from './merge-queue.ts';
 import { OwnTarget } from './own-target.ts';
 import { pruneChanges } from './prune.ts';
 import { PullRequests } from './pull-requests.ts';
-import { repeatedTrial } from './repeated-trial.ts';
+import { repeatedCheck } from './repeated-check.ts';
 import { type LandingTarget, remoteTarget } from './target.ts';
 import type { LandingWay } from './way.ts';
 
@@ -71,16 +71,16 @@ async function land(order: LandingOrder, parts: ChangeParts, execution: Executio
   const link = new LandingLink(execution);
   const target: LandingTarget =
     repository.target === undefined
-      ? new OwnTarget(repository, order.onto, (commit, base) => repeatedTrial(parts, execution, commit, base))
+      ? new OwnTarget(repository, order.onto, (commit, base) => repeatedCheck(parts, execution, commit, base))
       : remoteTarget(repository, repository.target, order.onto);
-  const audit = new TargetAudit(execution.task.id, repository, link, target);
-  const run = { parts, execution, order, link, target, audit, gate: new LandingGate(repository, execution, link) };
+  const reconciler = new NoteReconciler(execution.task.id, repository, link, target);
+  const run = { parts, execution, order, link, target, reconciler, gate: new LandingGate(repository, execution, link) };
   const way: LandingWay = order.pullRequest ? new PullRequests(run) : new MergeQueue(run);
   let memory = memorySchema.parse(context.saved ?? {});
   for (;;) {
-    const before = await audit.run(await link.items());
+    const before = await reconciler.run(await link.items());
     const { memory: ofWay, restMs = pauseMs.least } = await way.pass(before, memory.ofWay);
-    const items = await audit.run(await link.items());
+    const items = await reconciler.run(await link.items());
     if (target.refusal !== undefined) throw new FatalTaskError(target.refusal);
     const merged = items.filter(({ state }) => state === 'merged');
     if (merged.length > memory.pruned) await pruneMerged(merged, parts, execution, link);

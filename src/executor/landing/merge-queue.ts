@@ -4,10 +4,10 @@ import { type LandingItem, mayLand, type ReadyItem } from '../../contract/landin
 import { briefReasonOf } from '../change/flag-command.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
 import { GitError } from '../git/git.ts';
-import { undoneText } from './audit.ts';
+import { undoneText } from './note-reconciler.ts';
 import { candidateOn } from './candidate.ts';
 import type { AdmittedChange } from './gate.ts';
-import { repeatedTrial } from './repeated-trial.ts';
+import { repeatedCheck } from './repeated-check.ts';
 import type { LandingRun, LandingWay, PassEnd } from './way.ts';
 
 /**
@@ -75,7 +75,7 @@ export class MergeQueue implements LandingWay {
       let detail = `already in ${short}`;
       if (candidate.is === 'new') {
         await link.report(item, { state: 'checking' });
-        const { failure, output, flake } = await repeatedTrial(parts, execution, candidate.commit, tip);
+        const { failure, output, flake } = await repeatedCheck(parts, execution, candidate.commit, tip);
         if (failure !== undefined) return await this.#blame({ ...item, state: 'checking' }, tip, `${failure}\n\n${output}`.trim());
         if (!(await this.#advance(item, change, tip, candidate.commit))) continue;
         this.#tipVerdict = { tree: await parts.repository.treeOf(candidate.commit), atMs: Date.now() };
@@ -124,7 +124,7 @@ export class MergeQueue implements LandingWay {
     const tree = await parts.repository.treeOf(tip);
     const known = this.#tipVerdict;
     if (known?.tree !== tree || (known.failure !== undefined && Date.now() - known.atMs > redForMs)) {
-      const outcome = await repeatedTrial(parts, execution, tip, tip);
+      const outcome = await repeatedCheck(parts, execution, tip, tip);
       this.#tipVerdict = { tree, atMs: Date.now(), failure: outcome.failure && briefReasonOf(outcome) };
     }
     const failure = this.#tipVerdict?.failure;

@@ -1,6 +1,6 @@
 import { FatalTaskError } from '../../client/index.ts';
 import { briefReasonOf } from '../change/flag-command.ts';
-import type { TrialOutcome } from '../change/trial.ts';
+import type { CheckOutcome } from '../change/fresh-check.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
 import { mergeCommits, replayChange } from '../git/merge.ts';
 import { branchRef, landedBranchOf } from '../git/refs.ts';
@@ -8,7 +8,7 @@ import type { Repository } from '../git/repository.ts';
 import { trailerOf } from './presence.ts';
 import type { LandingTarget } from './target.ts';
 
-type CommitCheck = (commit: string, base: string) => Promise<TrialOutcome>;
+type CommitCheck = (commit: string, base: string) => Promise<CheckOutcome>;
 
 /** A commit that joins the tips of the user's branch and of Quorate's, and fails the check. */
 interface RedJoin {
@@ -61,7 +61,7 @@ export class OwnTarget implements LandingTarget {
     return await this.tip();
   }
 
-  #refusalOf(outcome: TrialOutcome): string {
+  #refusalOf(outcome: CheckOutcome): string {
     const { onto, ownBranch } = this;
     return `${onto} with the changes on ${ownBranch} fails the check, so don't merge that branch; fix ${onto} or delete ${ownBranch}, and land again. ${briefReasonOf(outcome)}`;
   }

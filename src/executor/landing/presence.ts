@@ -33,9 +33,9 @@ export interface NotedLanding {
 }
 
 export async function presenceIn(repository: Repository, change: ChangeEdits, tip: string, noted?: NotedLanding): Promise<ChangePresence> {
-  const claims = await claimsIn(repository, change, tip);
-  if (await hasSameFiles(repository, change, tip)) return { is: 'there', commit: claims[0] ?? tip };
-  const commit = (await genuineAmong(repository, change, claims)) ?? (await confirmed(repository, change, tip, noted));
+  const copies = await findCopies(repository, change, tip);
+  if (await hasSameFiles(repository, change, tip)) return { is: 'there', commit: copies[0] ?? tip };
+  const commit = (await genuineAmong(repository, change, copies)) ?? (await confirmed(repository, change, tip, noted));
   if (commit !== undefined) return { is: (await isUndone(repository, change, commit, tip)) ? 'undone' : 'there', commit };
   const { commit: replayed, conflicts } = await replayChange(repository, change, tip);
   if (conflicts.length > 0) return { is: 'conflicting', paths: conflicts };
@@ -43,13 +43,13 @@ export async function presenceIn(repository: Repository, change: ChangeEdits, ti
 }
 
 /** The commits below the tip that are the approved commit, or say that they are its copy. The newest comes first. */
-export async function claimsIn(repository: Repository, { id, base }: Omit<ChangeEdits, 'commit'>, tip: string): Promise<string[]> {
+export async function findCopies(repository: Repository, { id, base }: Omit<ChangeEdits, 'commit'>, tip: string): Promise<string[]> {
   const line = trailerOf(id);
   const range = (await repository.resolve(base)) === undefined ? tip : `${base}..${tip}`;
-  const claims: string[] = [];
+  const copies: string[] = [];
   for (const copy of await repository.git.lines(['rev-list', '--fixed-strings', `--grep=${line}`, range, '--']))
-    if ((await repository.read(copy)).message.trimEnd().endsWith(`\n${line}`)) claims.push(copy);
-  return (await repository.isAncestor(id, tip)) ? [id, ...claims] : claims;
+    if ((await repository.read(copy)).message.trimEnd().endsWith(`\n${line}`)) copies.push(copy);
+  return (await repository.isAncestor(id, tip)) ? [id, ...copies] : copies;
 }
 
 async function hasSameFiles({ git }: Repository, { base, commit }: ChangeEdits, other: string): Promise<boolean> {
@@ -90,12 +90,12 @@ async function isWholeInAny(repository: Repository, change: ChangeEdits, commits
 }
 
 /** Anyone can write a trailer. A true copy is its parent with the change on top. */
-async function genuineAmong(repository: Repository, change: ChangeEdits, claims: readonly string[]): Promise<string | undefined> {
-  for (const claim of claims) {
-    if (claim === change.id || (await hasSameFiles(repository, change, claim))) return claim;
-    const parent = await repository.resolve(`${claim}^`);
+async function genuineAmong(repository: Repository, change: ChangeEdits, copies: readonly string[]): Promise<string | undefined> {
+  for (const copy of copies) {
+    if (copy === change.id || (await hasSameFiles(repository, change, copy))) return copy;
+    const parent = await repository.resolve(`${copy}^`);
     const replayed = parent === undefined ? undefined : await replayChange(repository, change, parent);
-    if (replayed?.conflicts.length === 0 && (await changedPaths(repository.git, replayed.commit, claim)).length === 0) return claim;
+    if (replayed?.conflicts.length === 0 && (await changedPaths(repository.git, replayed.commit, copy)).length === 0) return copy;
   }
   return undefined;
 }

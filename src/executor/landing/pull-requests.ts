@@ -9,11 +9,11 @@ import { someOf } from '../git/diff.ts';
 import { GitError } from '../git/git.ts';
 import { branchRef } from '../git/refs.ts';
 import type { Repository } from '../git/repository.ts';
-import { undoneText } from './audit.ts';
+import { undoneText } from './note-reconciler.ts';
 import { candidateOn, type LandingCandidate, successorOn } from './candidate.ts';
 import type { AdmittedChange } from './gate.ts';
 import type { LandingLink } from './landing-link.ts';
-import { claimsIn } from './presence.ts';
+import { findCopies } from './presence.ts';
 import { isPullBranchOf, pullBodyOf, pullBranchOf } from './pull-text.ts';
 import { UnfitChangeError } from './shown-change.ts';
 import type { LandingRun, LandingWay, PassEnd } from './way.ts';
@@ -169,7 +169,7 @@ export class PullRequests implements LandingWay {
       return await candidateOn(repository, change, change.base, this.#run.execution.task.id);
     }
     const earlier = (await repository.find(pullRequest?.of ?? head, worktree)) ?? head;
-    const isRepeat = (await claimsIn(repository, change, head)).length > 0;
+    const isRepeat = (await findCopies(repository, change, head)).length > 0;
     if (!hasBase && !isRepeat && (await repository.resolve(`${earlier}^`)) !== change.base)
       throw new UnfitChangeError(`its new base ${change.base.slice(0, 12)} is not in ${this.#onto}, and would bring other commits along`);
     return await successorOn(repository, change, earlier, head);
@@ -189,7 +189,7 @@ export class PullRequests implements LandingWay {
     // A person who has pushed to the branch may have resolved the conflict there.
     const candidate =
       !fitting.has(item.change.commit) && pull.head.sha === item.pullRequest?.head
-        ? await this.#run.audit.presenceOf(item, tip, undefined)
+        ? await this.#run.reconciler.presenceOf(item, tip, undefined)
         : undefined;
     if (candidate?.is === 'conflicting') return await this.#resolve(item, candidate.paths, tip);
     if (candidate !== undefined) fitting.add(item.change.commit);
@@ -234,9 +234,9 @@ export class PullRequests implements LandingWay {
 
   /** The forge remembers a merge also after a reset of the target. A later landing then opens another pull request. */
   async #isInTarget(item: ReadyItem, url: string, landedAs: string | undefined): Promise<boolean> {
-    const { target, audit } = this.#run;
+    const { target, reconciler } = this.#run;
     const tip = await target.tip();
-    const presence = await audit.presenceOf(item, tip, landedAs === undefined ? undefined : { commit: landedAs, by: 'forge' });
+    const presence = await reconciler.presenceOf(item, tip, landedAs === undefined ? undefined : { commit: landedAs, by: 'forge' });
     if (presence?.is === 'there') return true;
     if (presence?.is === 'undone') throw new UnfitChangeError(undoneText(this.#onto, presence.commit));
     if (item.state === 'open')

@@ -1,7 +1,7 @@
 import type { LandingItem, LandingOrder } from '../../contract/landing.ts';
 import type { ChangeParts } from '../change/options.ts';
 import type { Execution } from '../execution/execution.ts';
-import type { TargetAudit } from './audit.ts';
+import type { NoteReconciler } from './note-reconciler.ts';
 import type { LandingGate } from './gate.ts';
 import type { LandingLink } from './landing-link.ts';
 import type { LandingTarget } from './target.ts';
@@ -27,5 +27,5 @@ export interface LandingRun {
   readonly link: LandingLink;
   readonly target: LandingTarget;
   readonly gate: LandingGate;
-  readonly audit: TargetAudit;
+  readonly reconciler: NoteReconciler;
 }

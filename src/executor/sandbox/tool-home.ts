@@ -28,7 +28,7 @@ export interface ToolNeeds {
   readonly signInStore?: SignInStore;
   /** Matches the names of its variables. */
   readonly variables: RegExp;
-  /** Finds the names of further variables in its settings, as its first group. */
+  /** Matches a variable that the tool's settings use. Group 1 is its name. */
   readonly variablesInSettings?: RegExp;
   /** Arguments with which it shows that it can run, and asks no model. Default: `--version`. */
   readonly trial?: (own: readonly string[]) => readonly string[];

@@ -56,7 +56,8 @@ export class BackgroundSteps {
   }
 
   /**
-   * Called after the script has succeeded. Resolves when the losers have ended, because their socket ends with it.
+   * Called after the script has succeeded. Waits for the calls that have lost a race, because the socket that they use
+   * closes with the script's run.
    *
    * @throws FatalTaskError if the script has left another call behind.
    */

@@ -20,8 +20,8 @@ interface AgentGossipParts {
   readonly isMember: (node: NodeId) => boolean;
   /** Some node has heard an agent. */
   readonly onBeat: (agent: AgentId, generation: number, sign: SignOfLife) => void;
-  /** Another node's row arrived, encoded (see `decodeRow`). */
-  readonly onRow: (row: Uint8Array) => void;
+  /** Another node's advert arrived, encoded (see `decodeAdvert`). */
+  readonly onAdvert: (advert: Uint8Array) => void;
   readonly clock: Clock;
 }
 
@@ -70,7 +70,7 @@ export class AgentGossip {
     return role === 'observer' || agent.generation !== generation || nameOf(node) === agent.node;
   };
 
-  /** Made-up agents never take the room of real ones, or of rows. */
+  /** Made-up agents never take the room of real ones, or of adverts. */
   readonly hasRoom: HasRoom = (key, keys) =>
     keys < this.#parts.agents() + maxUnknown || !key.startsWith(agentPrefix) || this.#isRegistered(key);
 
@@ -96,15 +96,15 @@ export class AgentGossip {
     gossip.write(key, encodeAgentWord({ said: word }), { generation, role: node === nameOf(self) ? 'owner' : 'observer' });
   }
 
-  /** Gossips this node's row, which shows the nodes that it hears. */
-  tellRow(gossip: Told, row: Uint8Array): void {
-    gossip.write(`${nodePrefix}${this.#parts.self}`, row, { generation: 1, role: 'owner' });
+  /** Gossips this node's advert, which shows the nodes that it hears. */
+  tellAdvert(gossip: Told, advert: Uint8Array): void {
+    gossip.write(`${nodePrefix}${this.#parts.self}`, advert, { generation: 1, role: 'owner' });
   }
 
   onChanged(gossip: Told, keys: ReadonlySet<string>): void {
     for (const key of keys) {
       if (key.startsWith(agentPrefix)) this.hear(gossip, agentIn(key));
-      else if (key.startsWith(nodePrefix)) this.#hearRow(gossip, key);
+      else if (key.startsWith(nodePrefix)) this.#hearAdvert(gossip, key);
     }
   }
 
@@ -148,12 +148,12 @@ export class AgentGossip {
   }
 
   /**
-   * Passes on all of them. They may stem from several starts of the node, and the rows themselves tell which is the
+   * Passes on all of them. They may stem from several starts of the node, and the adverts themselves tell which is the
    * newest.
    */
-  #hearRow(gossip: Told, key: string): void {
+  #hearAdvert(gossip: Told, key: string): void {
     for (const { dot, value } of gossip.get(key)?.siblings ?? [])
-      if (value !== undefined && dot.node !== this.#parts.self) this.#parts.onRow(value);
+      if (value !== undefined && dot.node !== this.#parts.self) this.#parts.onAdvert(value);
   }
 }
 

@@ -25,8 +25,8 @@ interface NodeGossipParts {
   readonly transport: () => Pick<PeerTransport, 'pubsub'> | undefined;
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   readonly nameOf: (node: NodeId) => string | undefined;
-  /** Another node's row arrived. */
-  readonly onRow: (row: Uint8Array) => void;
+  /** Another node's advert arrived. */
+  readonly onAdvert: (advert: Uint8Array) => void;
   /** A frame was read, and so many things in it were malformed or forged. */
   readonly onRead: (from: NodeId, refused: number) => void;
   readonly clock: Clock;
@@ -40,8 +40,8 @@ interface NodeGossipParts {
 const sweepMs = 10_000;
 
 /**
- * The gossip of a running node. It sends heartbeats, rows and the values of agents, and passes other nodes' news about
- * agents to the replica's liveness.
+ * The gossip of a running node. It sends heartbeats, adverts and the values of agents, and passes other nodes' news
+ * about agents to the replica's liveness.
  */
 export class NodeGossip {
   readonly driver: GossipDriver;
@@ -55,7 +55,7 @@ export class NodeGossip {
   #unsubscribe = (): void => {};
 
   constructor(parts: NodeGossipParts) {
-    const { boot, keys, clusterTag, settings, budgets, replica, transport, send, nameOf, onRow, clock, defer, random, logger } = parts;
+    const { boot, keys, clusterTag, settings, budgets, replica, transport, send, nameOf, onAdvert, clock, defer, random, logger } = parts;
     this.#parts = parts;
     this.#replica = replica;
     this.#inbox = new Inbox(budgets, replica.counters);
@@ -68,7 +68,7 @@ export class NodeGossip {
       nameOf,
       isMember,
       onBeat: (agent, generation, sign) => replica.liveness.beat(agent, generation, sign),
-      onRow,
+      onAdvert,
       clock,
     });
     this.driver = new GossipDriver({
@@ -154,8 +154,8 @@ export class NodeGossip {
     if (sign !== undefined) this.#agents.heard(this.driver, agent, sign);
   }
 
-  /** Replaces this node's row in the gossip. */
-  tellRow(row: Uint8Array): void {
-    this.#agents.tellRow(this.driver, row);
+  /** Replaces this node's advert in the gossip. */
+  tellAdvert(advert: Uint8Array): void {
+    this.#agents.tellAdvert(this.driver, advert);
   }
 }

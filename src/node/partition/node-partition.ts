@@ -20,8 +20,8 @@ interface NodePartitionPorts {
   dial(peer: NodeId): void;
   /** Handles a frame from `from`, received directly or through a relay. */
   deliver(from: NodeId, frame: Uint8Array): void;
-  /** Gossips this node's row. */
-  publish(row: Uint8Array): void;
+  /** Gossips this node's advert. */
+  publish(advert: Uint8Array): void;
   /** The data directory is an older copy; its last start had this number, and the cluster so many members. */
   onOlderCopy(boot: number, members: number): void;
   readonly keys: NodeKeys;
@@ -78,7 +78,7 @@ export class NodePartition {
         send: (to, frame) => ports.send(to, frame),
         dial: (peer) => ports.dial(peer),
         onRelayed: (from, frame) => ports.deliver(from, frame),
-        publish: (row) => ports.publish(row),
+        publish: (advert) => ports.publish(advert),
         resign: () => replica.resign(),
         onUnheard: (isUnheard) => replica.links.onUnheard(isUnheard),
         campaignSoon: () => replica.campaignSoon(),

@@ -56,15 +56,15 @@ export interface PartitionPorts {
   /** Makes this node, which leads but shouldn't, step down. */
   resign(): void;
   transferTo(node: NodeId): void;
-  /** Reports whether too few voters hear this node, by their own rows, so that it can't decide anything. */
+  /** Reports whether too few voters hear this node, by their own adverts, so that it can't decide anything. */
   onUnheard(isUnheard: boolean): void;
   /** A majority is heard again and no leader is known. */
   campaignSoon(): void;
-  /** Gossips this node's row and replaces the previous one. */
-  publish?(row: Uint8Array): void;
+  /** Gossips this node's advert and replaces the previous one. */
+  publish?(advert: Uint8Array): void;
   /**
-   * This node has signed a later row than it remembers, in the start with this number. So its files were put back from
-   * a copy, and it repeats numbers that others have seen. `members`: how many there were then.
+   * This node has signed a later advert than it remembers, in the start with this number. So its files were put back
+   * from a copy, and it repeats numbers that others have seen. `members`: how many there were then.
    */
   onOlderCopy?(boot: number, members: number): void;
   readonly keys: Pick<NodeKeys, 'sign' | 'verify'>;
@@ -88,7 +88,7 @@ export interface PartitionPorts {
 
 export interface PartitionOptions {
   readonly self: NodeId;
-  /** The number of this start of the node, counted durably. Its rows replace those of earlier starts. */
+  /** The number of this start of the node, counted durably. Its adverts replace those of earlier starts. */
   readonly boot: number;
   /** The last start that linked, as far as this node remembers. */
   readonly lastBoot: number;

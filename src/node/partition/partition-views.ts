@@ -10,9 +10,9 @@ import type { Partition } from './partition.ts';
 /** One row of the matrix, with node names. */
 interface MatrixRow {
   readonly node: string;
-  /** Undefined if no row of the node is known. */
+  /** Undefined if no advert of the node is known. */
   readonly ageMs: number | undefined;
-  /** False if the row is too old to say which nodes it hears now. */
+  /** False if the advert is too old to say which nodes it hears now. */
   readonly fresh: boolean;
   readonly hears: readonly string[];
   readonly leader: string | undefined;
@@ -59,11 +59,11 @@ export function partitionStatus(
 ): PartitionStatus {
   const { standing, view, detector } = partition;
   const names = (nodes: readonly NodeId[]): string[] => nodes.map(nameOf);
-  // The detector has asked the others only once, when it lost the link. Their rows say whether that still holds.
+  // The detector has asked the others only once, when it lost the link. Their adverts say whether that still holds.
   const isHeardByOthers = (node: NodeId): boolean =>
     members.some((other) => {
-      const known = other === node ? undefined : partition.row(other);
-      return known?.isFresh === true && known.row.heard.includes(node);
+      const known = other === node ? undefined : partition.advert(other);
+      return known?.isFresh === true && known.advert.heard.includes(node);
     });
   return {
     node: nameOf(self),
@@ -74,17 +74,17 @@ export function partitionStatus(
     rows: members
       .toSorted((a, b) => inOrder(nameOf(a), nameOf(b)))
       .map((node) => {
-        const known = partition.row(node);
+        const known = partition.advert(node);
         const evidence = partition.evidence(node);
         return {
           node: nameOf(node),
           ageMs: known && Math.round(known.ageMs),
           fresh: known?.isFresh ?? false,
-          hears: names(known?.row.heard ?? []),
-          leader: known?.row.leader && nameOf(known.row.leader),
-          term: known?.row.term ?? 0,
-          commitIndex: known?.row.commitIndex ?? 0,
-          score: known?.row.score ?? 0,
+          hears: names(known?.advert.heard ?? []),
+          leader: known?.advert.leader && nameOf(known.advert.leader),
+          term: known?.advert.term ?? 0,
+          commitIndex: known?.advert.commitIndex ?? 0,
+          score: known?.advert.score ?? 0,
           link: detector.state(node),
           evidence: evidence && { ...evidence, accused: nameOf(evidence.accused), accuser: nameOf(evidence.accuser) },
           reachedByOthers: detector.isReachedByOthers(node) && isHeardByOthers(node),

@@ -14,13 +14,13 @@ import { Hearing } from '../../partition/hearing.ts';
 import { isStableSplit, PartitionWatch, type Standing } from '../../partition/partition-state.ts';
 import { campaignDelay, LeaderPlace, mayLead } from '../../partition/placement.ts';
 import { relayFor } from '../../partition/relay.ts';
-import { directPace, gossipPace, hastyForMs, type Row, type RowPace } from '../../partition/row.ts';
+import { directPace, gossipPace, hastyForMs, type Advert, type AdvertPace } from '../../partition/advert.ts';
 import { SplitHistory } from '../../partition/split-history.ts';
 import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame, type Relayed } from '../../wire/partition.ts';
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
 import { gossipPart, type PartitionOptions, type PartitionPorts, type PartitionView, summaryOf } from './partition-ports.ts';
 import { Relays } from './relays.ts';
-import { incarnationOf, Rows } from './rows.ts';
+import { incarnationOf, Adverts } from './adverts.ts';
 import { isRequeue, SplitNotes } from './split-notes.ts';
 
 /** Asks whether a peer hears this node. The nonces of the detectors begin at 1. */
@@ -30,7 +30,7 @@ const probe: PartitionFrame = { kind: 'probe', message: { type: 'Probe', nonce: 
 const gracesOfNewcomer = 3;
 
 /**
- * One node's partition detection: it watches its links, exchanges rows with the other nodes, classifies a split and
+ * One node's partition detection: it watches its links, exchanges adverts with the other nodes, classifies a split and
  * heals it. It decides nothing about Raft, which relies on its own messages. Like the replica it is synchronous,
  * without sockets and timers, so that the simulator runs the same code.
  */
@@ -38,15 +38,15 @@ export class Partition {
   readonly #options: PartitionOptions;
   readonly #ports: PartitionPorts;
   #detector: Detector;
-  readonly #rows: Rows;
+  readonly #adverts: Adverts;
   readonly #hearing: Hearing;
   readonly #watch = new PartitionWatch();
   readonly #heal: Heal;
   readonly #startedMs: number;
   readonly history: SplitHistory;
-  #rowDueMs = -Infinity;
+  #advertDueMs = -Infinity;
   #publishDueMs = -Infinity;
-  /** True if there are too many members to exchange rows directly. */
+  /** True if there are too many members to exchange adverts directly. */
   #isLarge = false;
   /**
    * The cluster has become large or small, and until this time some members may not know it. This node then uses both
@@ -58,7 +58,7 @@ export class Partition {
   /** When a frame last said something that the frames of a whole cluster don't. */
   #stirredMs = -Infinity;
   #view: View | undefined;
-  /** When each peer was last heard directly, or its first row came. Before that, silence is no loss. */
+  /** When each peer was last heard directly, or its first advert came. Before that, silence is no loss. */
   readonly #met = new Map<NodeId, number>();
   /** The cluster was whole once, or its grace period has passed. */
   #isIntroduced = false;
@@ -79,9 +79,9 @@ export class Partition {
     this.history = new SplitHistory(options.boot);
     this.#detector = this.#detectorFor([], undefined, this.#startedMs);
     const { self, boot, lastBoot, clusterTag } = options;
-    this.#rows = new Rows({ self, clusterTag, boot, lastBoot, unixMs: ports.clock.unixMs(), keys: ports.keys });
-    this.#hearing = new Hearing(self, this.#rows.matrix);
-    this.#relays = new Relays({ self, clusterTag, boot, keys: ports.keys, rows: this.#rows });
+    this.#adverts = new Adverts({ self, clusterTag, boot, lastBoot, unixMs: ports.clock.unixMs(), keys: ports.keys });
+    this.#hearing = new Hearing(self, this.#adverts.matrix);
+    this.#relays = new Relays({ self, clusterTag, boot, keys: ports.keys, adverts: this.#adverts });
     this.#heal = new Heal({ self, boot, random: ports.random });
   }
 
@@ -101,9 +101,9 @@ export class Partition {
     // Without the members, the peer's first frame could not be read.
     this.#followMembers(nowMs);
     // Before any promise, so that the peer remembers this start even if it ends at once.
-    const own = this.#matrix.row(this.#options.self);
-    if (own !== undefined) this.#send(peer, { kind: 'rows', rows: [own] });
-    for (const last of this.#rows.lastOf(peer)) this.#send(peer, { kind: 'own', ...last });
+    const own = this.#matrix.advert(this.#options.self);
+    if (own !== undefined) this.#send(peer, { kind: 'adverts', adverts: [own] });
+    for (const last of this.#adverts.lastOf(peer)) this.#send(peer, { kind: 'own', ...last });
     return undefined;
   }
 
@@ -111,28 +111,28 @@ export class Partition {
   onFrame(from: NodeId, bytes: Uint8Array): void {
     this.heard(from);
     const nowMs = this.#ports.clock.monotonicMs();
-    const frame = decodePartitionFrame(this.#options.clusterTag, this.#rows.places, bytes);
+    const frame = decodePartitionFrame(this.#options.clusterTag, this.#adverts.places, bytes);
     if (typeof frame === 'string') {
       this.framesRefused++;
       return;
     }
-    if (frame.kind !== 'rows') this.#stirredMs = nowMs;
+    if (frame.kind !== 'adverts') this.#stirredMs = nowMs;
     if (frame.kind === 'relay') this.#onRelay(from, frame.relayed, nowMs);
-    else if (frame.kind === 'rows') for (const row of frame.rows) this.#onRow(row, from, nowMs);
+    else if (frame.kind === 'adverts') for (const advert of frame.adverts) this.#onAdvert(advert, from, nowMs);
     else if (frame.kind === 'own') {
-      if (this.#rows.isForgotten(frame)) this.#ports.onOlderCopy?.(frame.row.boot, frame.members.length);
+      if (this.#adverts.isForgotten(frame)) this.#ports.onOlderCopy?.(frame.advert.boot, frame.members.length);
     } else if (frame.kind === 'probe') {
       if (frame.message.type === 'Ack') this.#hearing.onAck(from, nowMs);
-      this.#detector.step(from, { ...frame.message, updates: this.#rows.credible(frame.message.updates) }, nowMs);
+      this.#detector.step(from, { ...frame.message, updates: this.#adverts.credible(frame.message.updates) }, nowMs);
     } else this.#heal.step(from, frame.message, this.#facts(), nowMs);
     this.#work(nowMs);
   }
 
-  /** A row arrived by gossip. It may be of any age and from any node. */
+  /** An advert arrived by gossip. It may be of any age and from any node. */
   onGossip(bytes: Uint8Array): void {
-    const row = this.#rows.decode(bytes);
-    if (row === undefined) this.framesRefused++;
-    else this.#onRow(row, undefined, this.#ports.clock.monotonicMs());
+    const advert = this.#adverts.decode(bytes);
+    if (advert === undefined) this.framesRefused++;
+    else this.#onAdvert(advert, undefined, this.#ports.clock.monotonicMs());
   }
 
   /** Handles new events of the log. */
@@ -147,7 +147,7 @@ export class Partition {
 
   /**
    * Also sends the frame through a third node, if this node and the peer seem not to hear each other and the third
-   * hears both. The direct way is still used, because rows may be late, and a node that doesn't know all members yet
+   * hears both. The direct way is still used, because adverts may be late, and a node that doesn't know all members yet
    * has none.
    */
   relay(to: NodeId, frame: Uint8Array): void {
@@ -159,7 +159,7 @@ export class Partition {
 
   #onRelay(via: NodeId, relayed: Relayed, nowMs: number): void {
     const { from, to, frame } = relayed;
-    if (![from, to].every((node) => this.#rows.places.members.includes(node))) this.framesRefused++;
+    if (![from, to].every((node) => this.#adverts.places.members.includes(node))) this.framesRefused++;
     else if (to === this.#options.self) {
       // It arrives directly too. A heartbeat that overtook large entries would have the leader send them all again.
       if (this.#detector.isAudible(from, nowMs)) return;
@@ -171,14 +171,14 @@ export class Partition {
     }
   }
 
-  /** False if this candidate's row shows that it doesn't hear a majority, so that it could not lead. */
+  /** False if this candidate's advert shows that it doesn't hear a majority, so that it could not lead. */
   mayLead(candidate: NodeId): boolean {
     return mayLead(candidate, this.#matrix, this.#ports.clock.monotonicMs());
   }
 
   /**
    * The share of an election timeout for which this node lets better-connected ones campaign first. It is 0 until a
-   * split is stable in which links are lost but no node, because rows differ for a moment after a leader's death.
+   * split is stable in which links are lost but no node, because adverts differ for a moment after a leader's death.
    */
   get campaignDelay(): number {
     const { view, standing } = this;
@@ -197,7 +197,7 @@ export class Partition {
     this.#detector.tick(nowMs, (peer) => this.#matrix.missedBy(peer, nowMs));
     this.#followDetector(nowMs);
     if (!this.#heal.isIdle) this.#heal.tick(this.#facts(), nowMs);
-    if (nowMs >= this.#rowDueMs) this.#look(nowMs);
+    if (nowMs >= this.#advertDueMs) this.#look(nowMs);
     this.#work(nowMs);
   }
 
@@ -217,10 +217,10 @@ export class Partition {
   get isCalm(): boolean {
     const { self, heartbeatMs } = this.#options;
     const sinceMs = this.#ports.clock.monotonicMs() - 1.5 * heartbeatMs;
-    return this.isSettled && this.#rows.places.members.every((node) => node === self || (this.#met.get(node) ?? -Infinity) >= sinceMs);
+    return this.isSettled && this.#adverts.places.members.every((node) => node === self || (this.#met.get(node) ?? -Infinity) >= sinceMs);
   }
 
-  /** The view when the last row was sent. */
+  /** The view when the last advert was sent. */
   get view(): View | undefined {
     return this.#view;
   }
@@ -239,30 +239,30 @@ export class Partition {
     return this.#heal.isActive;
   }
 
-  row(node: NodeId): { readonly row: Row; readonly ageMs: number; readonly isFresh: boolean } | undefined {
-    const [row, ageMs] = [this.#matrix.row(node), this.#matrix.ageMs(node, this.#ports.clock.monotonicMs())];
-    return row !== undefined && ageMs !== undefined ? { row, ageMs, isFresh: ageMs <= this.#matrix.pace.staleMs } : undefined;
+  advert(node: NodeId): { readonly advert: Advert; readonly ageMs: number; readonly isFresh: boolean } | undefined {
+    const [advert, ageMs] = [this.#matrix.advert(node), this.#matrix.ageMs(node, this.#ports.clock.monotonicMs())];
+    return advert !== undefined && ageMs !== undefined ? { advert, ageMs, isFresh: ageMs <= this.#matrix.pace.staleMs } : undefined;
   }
 
-  /** Number of members with a fresh row. */
-  get freshRows(): number {
+  /** Number of members with a fresh advert. */
+  get freshAdverts(): number {
     const nowMs = this.#ports.clock.monotonicMs();
-    return this.#rows.places.members.filter((node) => this.#matrix.isFresh(node, nowMs)).length;
+    return this.#adverts.places.members.filter((node) => this.#matrix.isFresh(node, nowMs)).length;
   }
 
-  get #matrix(): Rows['matrix'] {
-    return this.#rows.matrix;
+  get #matrix(): Adverts['matrix'] {
+    return this.#adverts.matrix;
   }
 
   // Members.
 
   #followMembers(nowMs: number): void {
     const members = this.#ports.members();
-    const before = this.#rows.places.members;
-    if (this.#rows.hasMembers(members)) return;
+    const before = this.#adverts.places.members;
+    if (this.#adverts.hasMembers(members)) return;
     // Handles the last changes of a detector before it is replaced.
     this.#followDetector(nowMs);
-    this.#rows.setMembers(members);
+    this.#adverts.setMembers(members);
     if (this.#isIntroduced) for (const member of members) if (!before.includes(member)) this.#newcomers.set(member, nowMs);
     const isLarge = members.length > directMembers;
     if (isLarge !== this.#isLarge && before.length > 0) this.#turningUntilMs = nowMs + adoptionHeartbeats * this.#options.heartbeatMs;
@@ -271,7 +271,7 @@ export class Partition {
     this.#detector = this.#detectorFor(peers, this.#detector, nowMs);
     this.#heal.setPeers(peers);
     this.#relays.keepOnly(members);
-    this.#rowDueMs = nowMs;
+    this.#advertDueMs = nowMs;
   }
 
   #detectorFor(peers: readonly NodeId[], before: Detector | undefined, nowMs: number): Detector {
@@ -280,37 +280,38 @@ export class Partition {
     return fittingDetector(options, before, peers, nowMs);
   }
 
-  // Rows.
+  // Adverts.
 
-  /** True if rows are sent on every direct link. */
+  /** True if adverts are sent on every direct link. */
   #isDirect(nowMs: number): boolean {
     return !this.#isLarge || nowMs < this.#turningUntilMs;
   }
 
-  #onRow(row: Row, from: NodeId | undefined, nowMs: number): void {
-    const before = this.#matrix.row(row.node);
-    const wasFresh = this.#matrix.isFresh(row.node, nowMs);
-    const isRestart = row.node === from && this.#rows.isNewOnLink(row);
-    const taken = this.#rows.take(row, from, nowMs);
+  #onAdvert(advert: Advert, from: NodeId | undefined, nowMs: number): void {
+    const before = this.#matrix.advert(advert.node);
+    const wasFresh = this.#matrix.isFresh(advert.node, nowMs);
+    const isRestart = advert.node === from && this.#adverts.isNewOnLink(advert);
+    const taken = this.#adverts.take(advert, from, nowMs);
     if (taken === 'forged') this.framesRefused++;
-    if (taken === 'forgotten') this.#ports.onOlderCopy?.(row.boot, this.#rows.places.members.length);
+    if (taken === 'forgotten') this.#ports.onOlderCopy?.(advert.boot, this.#adverts.places.members.length);
     if (taken !== 'news') return;
-    if (row.heard.length < this.#rows.places.members.length) this.#stirredMs = nowMs;
-    this.history.noteEdges(row, before?.heard ?? row.heard, this.#ports.clock.unixMs());
-    if (isRestart) this.#detector.onRestart(row.node, nowMs);
-    // In a large cluster, a node may take longer to notice a loss than its row takes to become stale.
-    if (!this.#isLarge && before !== undefined && !wasFresh) this.history.onReturn(row, before);
-    if (this.#isLarge && this.#matrix.isFresh(row.node, nowMs)) {
-      this.#met.set(row.node, this.#met.get(row.node) ?? nowMs);
-      this.#detector.refuted(row.node, incarnationOf(row), nowMs);
+    if (advert.heard.length < this.#adverts.places.members.length) this.#stirredMs = nowMs;
+    this.history.noteEdges(advert, before?.heard ?? advert.heard, this.#ports.clock.unixMs());
+    if (isRestart) this.#detector.onRestart(advert.node, nowMs);
+    // In a large cluster, a node may take longer to notice a loss than its advert takes to become stale.
+    if (!this.#isLarge && before !== undefined && !wasFresh) this.history.onReturn(advert, before);
+    if (this.#isLarge && this.#matrix.isFresh(advert.node, nowMs)) {
+      this.#met.set(advert.node, this.#met.get(advert.node) ?? nowMs);
+      this.#detector.refuted(advert.node, incarnationOf(advert), nowMs);
     }
-    if (row.node === from && this.#heal.isLost(from) && this.#detector.state(from) === 'up') this.#heal.onBack(from, row.heard, nowMs);
+    if (advert.node === from && this.#heal.isLost(from) && this.#detector.state(from) === 'up')
+      this.#heal.onBack(from, advert.heard, nowMs);
   }
 
-  /** Sends this node's row and evaluates all rows. */
+  /** Sends this node's advert and evaluates all adverts. */
   #look(nowMs: number): void {
     const { self } = this.#options;
-    const { members } = this.#rows.places;
+    const { members } = this.#adverts.places;
     // A removed node has no place in the matrix.
     if (!members.includes(self)) return;
     this.#matrix.pace = this.#isLarge || nowMs < this.#turningUntilMs ? gossipPace : directPace;
@@ -320,24 +321,24 @@ export class Partition {
     // A damped link works. While all are damped, the best candidate must still be able to lead.
     const isAudible = (node: NodeId): boolean => node === self || (this.#met.has(node) && this.#detector.isAudible(node, nowMs));
     const electable = facts.isQuorum(isAudible);
-    const before = this.#matrix.row(self);
+    const before = this.#matrix.advert(self);
     const { score, patience } = this.#detector.health;
-    const row = this.#rows.tell({ heard, term, leader, commitIndex, electable, healing: this.#heal.isActive, score }, nowMs);
-    this.history.noteEdges(row, before?.heard ?? heard, this.#ports.clock.unixMs());
+    const advert = this.#adverts.tell({ heard, term, leader, commitIndex, electable, healing: this.#heal.isActive, score }, nowMs);
+    this.history.noteEdges(advert, before?.heard ?? heard, this.#ports.clock.unixMs());
     if (before?.electable !== true && electable && leader === undefined) this.#ports.campaignSoon();
     const electorate = { members, voters: facts.voters, byzantineQuorum: byzantineQuorum(members.length) };
     const view = classify(self, electorate, this.#matrix, nowMs, patience);
     this.#view = view;
-    this.#tell(row, view, nowMs);
-    for (const own of this.#rows.takeDoubted(isAudible, nowMs)) this.#send(own.row.node, { kind: 'own', ...own });
+    this.#tell(advert, view, nowMs);
+    for (const own of this.#adverts.takeDoubted(isAudible, nowMs)) this.#send(own.advert.node, { kind: 'own', ...own });
     const established = this.#established(view, nowMs);
     const among = established && classify(self, { ...electorate, members: established }, this.#matrix, nowMs, patience);
     this.#judge(among?.class === 'none' ? among : view, nowMs);
     const isTurning = nowMs < this.#turningUntilMs;
     const isUnsettled = isTurning || this.#watch.isChanging || heard.some((peer) => this.#detector.state(peer) !== 'up');
     if (isUnsettled) this.#unsettledMs = nowMs;
-    const pace: RowPace = this.#isDirect(nowMs) ? directPace : gossipPace;
-    this.#rowDueMs = nowMs + (nowMs - this.#unsettledMs < hastyForMs ? pace.hastyMs : pace.periodMs);
+    const pace: AdvertPace = this.#isDirect(nowMs) ? directPace : gossipPace;
+    this.#advertDueMs = nowMs + (nowMs - this.#unsettledMs < hastyForMs ? pace.hastyMs : pace.periodMs);
     const { state } = this.standing;
     if (!view.raftOk) for (const voter of this.#hearing.doubters(facts.voters, nowMs)) this.#send(voter, probe);
     const hasQuorum = facts.isQuorum((voter) => voter === self || !this.#isCut(voter, nowMs));
@@ -354,7 +355,7 @@ export class Partition {
   /** A node is a member before its process starts, which is no split. Undefined if no member is that new. */
   #established({ self, graph, sides: [component = []] }: View, nowMs: number): readonly NodeId[] | undefined {
     if (this.#newcomers.size === 0) return undefined;
-    const { members } = this.#rows.places;
+    const { members } = this.#adverts.places;
     for (const [node, sinceMs] of this.#newcomers) {
       const isLinked = component.includes(node) && component.every((other) => graph.isUp(node, other));
       if (isLinked || nowMs - sinceMs >= gracesOfNewcomer * this.#options.graceMs) this.#newcomers.delete(node);
@@ -362,19 +363,19 @@ export class Partition {
     return members.filter((node) => node === self || !this.#newcomers.has(node));
   }
 
-  /** Small clusters send rows directly, and by gossip too while some nodes don't hear each other. */
-  #tell(row: Row, view: View, nowMs: number): void {
+  /** Small clusters send adverts directly, and by gossip too while some nodes don't hear each other. */
+  #tell(advert: Advert, view: View, nowMs: number): void {
     const isDirect = this.#isDirect(nowMs);
     if (!isDirect || (nowMs >= this.#publishDueMs && !view.graph.isComplete)) {
       this.#publishDueMs = nowMs + gossipPace.periodMs;
-      this.#ports.publish?.(this.#rows.encode(row));
+      this.#ports.publish?.(this.#adverts.encode(advert));
     }
     if (!isDirect) return;
-    const told = this.#encode({ kind: 'rows', rows: [row] });
-    for (const peer of this.#rows.places.members) {
-      if (peer === row.node) continue;
-      const hearsay = this.#rows.hearsay(peer, view, nowMs);
-      this.#ports.send(peer, hearsay.length === 0 ? told : this.#encode({ kind: 'rows', rows: [row, ...hearsay] }));
+    const told = this.#encode({ kind: 'adverts', adverts: [advert] });
+    for (const peer of this.#adverts.places.members) {
+      if (peer === advert.node) continue;
+      const hearsay = this.#adverts.hearsay(peer, view, nowMs);
+      this.#ports.send(peer, hearsay.length === 0 ? told : this.#encode({ kind: 'adverts', adverts: [advert, ...hearsay] }));
     }
   }
 
@@ -430,8 +431,8 @@ export class Partition {
   /** Notes how far the other sides fall behind. The leader counts it, because a node that has crashed can't. */
   #noteLags({ sides: [, ...others] }: View, { commitIndex, matchIndex }: PartitionView): void {
     for (const member of others.flat()) {
-      const row = this.#matrix.row(member);
-      if (row !== undefined) this.#notes?.noteLag(member, Math.max(row.commitIndex, matchIndex(member)), commitIndex);
+      const advert = this.#matrix.advert(member);
+      if (advert !== undefined) this.#notes?.noteLag(member, Math.max(advert.commitIndex, matchIndex(member)), commitIndex);
     }
   }
 
@@ -460,8 +461,9 @@ export class Partition {
     for (const { to, message } of ready.messages) this.#send(to, { kind: 'probe', message });
     for (const { peer, from, to, evidence } of ready.changes) {
       if (!this.#met.has(peer)) continue;
-      // The row is sent at once, which saves the others time. In SWIM a suspicion changes no row, and may be a lie.
-      if (!this.#isLarge || from === 'down' || to === 'down') this.#rowDueMs = Math.min(this.#rowDueMs, nowMs);
+      // The advert is sent at once, which saves the others time. In SWIM a suspicion changes no advert, and may be a
+      // lie.
+      if (!this.#isLarge || from === 'down' || to === 'down') this.#advertDueMs = Math.min(this.#advertDueMs, nowMs);
       this.#unsettledMs = nowMs;
       this.#ports.logger.info({ peer, state: to, ...evidence }, 'link');
       if (to === 'down') {
@@ -472,17 +474,17 @@ export class Partition {
         this.#ports.gossip.lostPeer(peer);
         this.#heal.onLost(peer, this.#facts(), nowMs);
       } else if (to === 'up' && this.#heal.isLost(peer)) {
-        this.#heal.onBack(peer, this.#matrix.row(peer)?.heard ?? [], nowMs);
+        this.#heal.onBack(peer, this.#matrix.advert(peer)?.heard ?? [], nowMs);
       }
     }
   }
 
-  /** A split's record begins with the first lost link, which the last row may already have reported. */
+  /** A split's record begins with the first lost link, which the last advert may already have reported. */
   #begin(peer: NodeId, silenceMs: number, closed: boolean): void {
     const [node, atMs, isNew] = [this.#options.self, this.#ports.clock.unixMs(), this.history.open === undefined];
     if (isNew) this.#openRecord();
     this.history.note({ kind: 'lost', peer, silenceMs, closed }, atMs);
-    if (isNew && this.#matrix.row(node)?.heard.includes(peer) === false)
+    if (isNew && this.#matrix.advert(node)?.heard.includes(peer) === false)
       this.history.note({ kind: 'edge', node, peer, heard: false }, atMs);
   }
 
@@ -518,7 +520,7 @@ export class Partition {
     // Entries that were replaced before don't belong to this split.
     view.takeTruncated();
     this.#ports.gossip.beginSplit();
-    // Rows are too rare to say where a member's log has stopped. A leader knows that itself.
+    // Adverts are too rare to say where a member's log has stopped. A leader knows that itself.
     return new SplitNotes(view, view.leases(), view.leader === this.#options.self ? 0 : view.commitIndex);
   }
 
@@ -541,8 +543,8 @@ export class Partition {
       matchIndex,
       voters,
       summary: () => summaryOf(view, this.#ports.gossip.digest, this.#notes?.heldBefore ?? view.leases()),
-      rowsComplete: this.#view?.class === 'none',
-      isHealing: (peer) => this.#matrix.row(peer)?.healing === true,
+      advertsComplete: this.#view?.class === 'none',
+      isHealing: (peer) => this.#matrix.advert(peer)?.healing === true,
       isGossipMerged: (peer) => this.#ports.gossip.isMerged(peer),
       pendingLeases: this.#notes?.returned.pending(view.appliedIndex) ?? 0,
       part: () => this.#part(view),
@@ -565,6 +567,6 @@ export class Partition {
   }
 
   #encode(frame: PartitionFrame): Uint8Array {
-    return (this.#ports.encode ?? encodePartitionFrame)(this.#options.clusterTag, this.#rows.places, frame);
+    return (this.#ports.encode ?? encodePartitionFrame)(this.#options.clusterTag, this.#adverts.places, frame);
   }
 }

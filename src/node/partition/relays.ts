@@ -3,16 +3,16 @@ import type { TokenBucket } from '../../core/token-bucket.ts';
 import { relayBudget } from '../../partition/relay.ts';
 import { maxRelayedBytes, type Relayed, signedRelayed } from '../../wire/partition.ts';
 import type { NodeKeys } from '../../replica/audit/log-head.ts';
-import type { Rows } from './rows.ts';
+import type { Adverts } from './adverts.ts';
 
 const oldLifeMs = 10_000;
 /** Added to the size of a relayed frame, because its receiver checks a signature at the expense of the relay. */
 const frameBytes = 3072;
-/** Numbers from here on name the sender's newest row. Release 0.1.0 counts from 1. */
+/** Numbers from here on name the sender's newest advert. Release 0.1.0 counts from 1. */
 const firstDated = 2 ** 52;
 
-/** The lowest number of a frame that is signed after the row with this number. */
-const firstSeqAfter = (rowSeq: number): number => firstDated + rowSeq * 2 ** 20;
+/** The lowest number of a frame that is signed after the advert with this number. */
+const firstSeqAfter = (advertSeq: number): number => firstDated + advertSeq * 2 ** 20;
 
 /**
  * Frames relayed through a third node, because the two ends don't hear each other. There is one hop at most. The relay
@@ -24,7 +24,7 @@ export class Relays {
   readonly #clusterTag: number;
   readonly #boot: number;
   readonly #keys: Pick<NodeKeys, 'sign' | 'verify'>;
-  readonly #rows: Rows | undefined;
+  readonly #adverts: Adverts | undefined;
   /** For frames that this node relays, by sender. */
   readonly #passing = new Map<NodeId, TokenBucket>();
   /**
@@ -33,19 +33,19 @@ export class Relays {
   readonly #last = new Map<NodeId, { readonly boot: number; readonly seq: number; readonly atMs: number }>();
   #seq = 0;
 
-  constructor(init: { self: NodeId; clusterTag: number; boot: number; keys: Pick<NodeKeys, 'sign' | 'verify'>; rows?: Rows }) {
+  constructor(init: { self: NodeId; clusterTag: number; boot: number; keys: Pick<NodeKeys, 'sign' | 'verify'>; adverts?: Adverts }) {
     this.#self = init.self;
     this.#clusterTag = init.clusterTag;
     this.#boot = init.boot;
     this.#keys = init.keys;
-    this.#rows = init.rows;
+    this.#adverts = init.adverts;
   }
 
   /** Signs a frame for relaying; undefined if it is too large. */
   wrap(to: NodeId, frame: Uint8Array): Relayed | undefined {
     if (frame.length > maxRelayedBytes) return undefined;
-    const row = this.#rows?.matrix.row(this.#self);
-    if (row !== undefined) this.#seq = Math.max(this.#seq, firstSeqAfter(row.seq));
+    const advert = this.#adverts?.matrix.advert(this.#self);
+    if (advert !== undefined) this.#seq = Math.max(this.#seq, firstSeqAfter(advert.seq));
     const unsigned = { from: this.#self, to, boot: this.#boot, seq: ++this.#seq, frame };
     return { ...unsigned, signature: this.#keys.sign(signedRelayed(this.#clusterTag, unsigned)) };
   }
@@ -62,8 +62,8 @@ export class Relays {
     const { from, boot, seq, signature } = relayed;
     // The direct link has worked since. Otherwise a relay could keep a leader's heartbeats, and prevent an election
     // with them when that leader is dead.
-    const row = this.#rows?.directOf(from);
-    if (row?.boot === boot && seq >= firstDated && seq < firstSeqAfter(row.seq)) return false;
+    const advert = this.#adverts?.directOf(from);
+    if (advert?.boot === boot && seq >= firstDated && seq < firstSeqAfter(advert.seq)) return false;
     const last = this.#last.get(from);
     if (last !== undefined && boot === last.boot && seq <= last.seq) return false;
     // The sender's boot number may have been set back. Frames of an earlier start are in flight for no longer than

@@ -28,7 +28,7 @@ interface PlacementPorts {
   readonly labels: OwnLabels | undefined;
   readonly electionTimeoutMs: number;
   readonly peers: Pick<Peers, 'infoOf' | 'nameOf'>;
-  readonly partition: Pick<Partition, 'standing' | 'view' | 'row'>;
+  readonly partition: Pick<Partition, 'standing' | 'view' | 'advert'>;
   readonly clock: Clock;
   readonly logger: Logger;
   /** For the simulator. */
@@ -92,12 +92,12 @@ export class NodePlacement {
     const { configuration, leader, commitIndex, progress } = replica.raft.status();
     const voters = contenders.map(({ nodeId, labels }) => {
       const known = replica.isServing ? progress.get(nodeId) : undefined;
-      const told = partition.row(nodeId);
+      const told = partition.advert(nodeId);
       return {
         nodeId,
         labels,
         isHeard: replica.links.isReachable(nodeId, nowMs),
-        score: told?.isFresh === true ? told.row.score : 0,
+        score: told?.isFresh === true ? told.advert.score : 0,
         reach: known === undefined ? 0 : (partition.view?.graph.star(nodeId, configuration.voters) ?? 0),
         match: known?.state === 'replicate' && !known.isRejoining ? known.match : undefined,
       };

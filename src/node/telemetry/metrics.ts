@@ -272,7 +272,7 @@ export class Metrics {
     this.#gauge('quorate_partition_minority', '1 if this node is cut off from a majority of the voters', () =>
       partition.state === 'minority' || partition.state === 'no_quorum' ? 1 : 0,
     );
-    this.#gauge('quorate_partition_fresh_rows', 'Members with a fresh report of which nodes they hear', () => protocol.freshRows);
+    this.#gauge('quorate_partition_fresh_rows', 'Members with a fresh report of which nodes they hear', () => protocol.freshAdverts);
     this.#counter('quorate_partition_heals_total', 'Splits that have healed', () => partition.counts.heals);
     this.#counter('quorate_partition_heal_seconds_total', 'Time spent healing splits', () => partition.counts.healSeconds);
     this.#counter(

@@ -8,7 +8,7 @@ import { isPrefix, type OwnLog, type Summary } from './summary.ts';
 
 /** Interval at which unanswered messages are repeated. */
 const resendMs = 100;
-/** How long all rows must have been complete (step H7): three rows at the fast pace. */
+/** How long all adverts must have been complete (step H7): three adverts at the fast pace. */
 const completeForMs = 150;
 /**
  * How long the leader then waits for members that say that they are still healing, and a member for the commit index
@@ -29,9 +29,9 @@ export interface HealFacts {
   /** The last index at which each voter's log matches this one; only used on the leader. */
   readonly matchIndex: (voter: NodeId) => LogIndex;
   readonly voters: readonly NodeId[];
-  /** Every member's row is fresh and names every member. */
-  readonly rowsComplete: boolean;
-  /** True if the peer's latest row says that it is still healing. */
+  /** Every member's advert is fresh and names every member. */
+  readonly advertsComplete: boolean;
+  /** True if the peer's latest advert says that it is still healing. */
   readonly isHealing: (peer: NodeId) => boolean;
   /** True if this node has all gossip that the peer had when it came back. */
   readonly isGossipMerged: (peer: NodeId) => boolean;
@@ -190,7 +190,7 @@ export class Heal {
     this.#plan.onLost(peer, nowMs);
   }
 
-  /** Frames from the peer arrive again. `hears` are the nodes that it hears, by its row. */
+  /** Frames from the peer arrive again. `hears` are the nodes that it hears, by its advert. */
   onBack(peer: NodeId, hears: readonly NodeId[], nowMs: number): void {
     const state = this.#peers.get(peer);
     if (state?.way !== 'lost' || this.#course === undefined) return;
@@ -234,7 +234,7 @@ export class Heal {
     }
     const course = this.#course;
     if (course === undefined) return;
-    course.completeSinceMs = facts.rowsComplete ? (course.completeSinceMs ?? nowMs) : undefined;
+    course.completeSinceMs = facts.advertsComplete ? (course.completeSinceMs ?? nowMs) : undefined;
     if (!this.#isMended(course, facts, nowMs)) return;
     if (facts.leader === this.#self) {
       if (this.#isSettled(course, facts, nowMs)) this.#settle(course, facts, nowMs);

@@ -3,7 +3,7 @@ import { digestLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, optional, setOf, text } from '../field.ts';
 import { originOf } from '../machine-rights.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { scopes } from '../tokens.ts';
 import { cannotCreateToken } from './create-token.ts';
 
@@ -37,10 +37,10 @@ export const admitMachine = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(state, { machine, token: id, hash, scopes: given, invitation, joinHash }) {
-    const { tokens, members, index, ts, by, version } = state;
+  apply(context, { machine, token: id, hash, scopes: given, invitation, joinHash }) {
+    const { tokens, members, index, ts, by, version } = context;
     if (tokens.get(id)?.hash === hash) return done;
-    const refusal = cannotCreateToken(state, id);
+    const refusal = cannotCreateToken(context, id);
     if (refusal !== undefined) return refusal;
     if (invitation !== undefined) {
       if (tokens.ofMachine(machine).length > 0) return refused('id_conflict', `there is a machine ${machine} already`);
@@ -59,7 +59,7 @@ export const admitMachine = command({
       creator: by,
       index,
       machine,
-      ...originOf(state),
+      ...originOf(context),
     });
     return done;
   },

@@ -1,5 +1,5 @@
 import type { AgentId } from '../../core/ids.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { markDown } from '../lapses.ts';
 import { maxItems } from '../bounds.ts';
 import { command } from '../command.ts';
@@ -24,8 +24,8 @@ export const agentsDown = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { agents, heirs = [] }) {
-    markDown(machine, agents, heirs);
+  apply(context, { agents, heirs = [] }) {
+    markDown(context, agents, heirs);
     return done;
   },
 });

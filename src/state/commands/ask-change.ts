@@ -1,7 +1,7 @@
 import type { NodeId } from '../../core/ids.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** Has no effect. It tells the audit which token asked for a change of the members, because Raft's entry doesn't. */
 export const askChange = command({

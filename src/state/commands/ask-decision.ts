@@ -1,6 +1,6 @@
 import { command } from '../command.ts';
 import { text } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** Has no effect. It tells the audit which token asked to carry out a decision, because the members' entry doesn't. */
 export const askDecision = command({

@@ -3,7 +3,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import { isBreakerInForce } from '../../tasks/gates/agent.ts';
 import { assignableOf, mayAssign } from '../../tasks/scheduler.ts';
 import { maxNameLength } from '../bounds.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { fenceOf, maxAssignmentsPerCommand } from '../../tasks/task.ts';
 import { assign } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
@@ -33,23 +33,23 @@ export const assignTasks = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { assignments, nodes = [], knownBreakers }) {
-    const { tasks, registry, index } = machine;
-    const rest = (machine.version >= versionWith.lastNodeDelivers ? nodes.at(-1) : undefined) ?? '';
+  apply(context, { assignments, nodes = [], knownBreakers }) {
+    const { tasks, registry, index } = context;
+    const rest = (context.version >= versionWith.lastNodeDelivers ? nodes.at(-1) : undefined) ?? '';
     for (let k = 0, pair = assignments[0]; pair !== undefined; pair = assignments[++k]) {
       const task = tasks.record(pair.task);
       const agent = registry.get(pair.agent);
       if (task === undefined || agent === undefined) continue;
-      const breakerApplies = knownBreakers?.includes(agent.id) !== true && isBreakerInForce(machine, task, agent, machine.ts);
-      if (!mayAssign(machine, task, agent, pair.generation, breakerApplies)) continue;
+      const breakerApplies = knownBreakers?.includes(agent.id) !== true && isBreakerInForce(context, task, agent, context.ts);
+      if (!mayAssign(context, task, agent, pair.generation, breakerApplies)) continue;
       const node = nodes[k] ?? rest;
-      const room = assignableOf(machine, task, agent, breakerApplies);
+      const room = assignableOf(context, task, agent, breakerApplies);
       const run = tasks.runFrom(task, (count) => {
         const next = assignments[k + count];
         const isSameWay = next?.agent === agent.id && next.generation === agent.generation && (nodes[k + count] ?? rest) === node;
         return isSameWay && count < room ? tasks.record(next.task) : undefined;
       });
-      assign(machine, run, agent, fenceOf(index, k), isName(node) ? nodeId(node) : undefined);
+      assign(context, run, agent, fenceOf(index, k), isName(node) ? nodeId(node) : undefined);
       k += run.length - 1;
     }
     return done;

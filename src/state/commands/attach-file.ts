@@ -4,7 +4,7 @@ import { digestLength, fileBounds } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name as nameField, plain, text, whole } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
-import { type CommandOutcome, done, refused, wrongState } from '../machine.ts';
+import { type CommandOutcome, done, refused, wrongState } from '../apply-context.ts';
 
 const isPiece = (value: unknown): value is Uint8Array => value instanceof Uint8Array && value.length <= fileBounds.pieceBytes;
 
@@ -32,12 +32,12 @@ export const attachFile = command({
   steps: 'usual',
   check: 'none',
   essence: ({ bytes: _bytes, ...piece }) => piece,
-  apply(machine, piece) {
+  apply(context, piece) {
     const { fence, name, size, sha256, offset, bytes } = piece;
-    const task = heldTask(machine, piece);
+    const task = heldTask(context, piece);
     if (isRefusal(task)) return task;
     if (!isHeld(task.state)) return wrongState(task);
-    if (historyModeOf(machine, task) !== 'all')
+    if (historyModeOf(context, task) !== 'all')
       return refused('wrong_state', `queue ${task.queue} keeps no files; run quorate queue set ${task.queue} --history all`);
     const files = task.extras?.files ?? [];
     const newest = files.findLast((file) => file.name === name);
@@ -48,8 +48,8 @@ export const attachFile = command({
     const next = [...files.filter((file) => file !== begun), { name, size, sha256, received: end }];
     const excess = excessOf(next, name);
     if (excess !== undefined) return excess;
-    machine.tasks.move(task, { extras: { ...task.extras, files: next } });
-    keepRecord(machine, task, {
+    context.tasks.move(task, { extras: { ...task.extras, files: next } });
+    keepRecord(context, task, {
       kind: 'file',
       fence,
       name,

@@ -1,4 +1,4 @@
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { command } from '../command.ts';
 
 /** Changes nothing. Every node hashes its state at this index, and the nodes compare the hashes (`replica/audit`). */

@@ -1,6 +1,6 @@
 import { command } from '../command.ts';
 import { whole } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /**
  * Begins a request of many commands, and changes nothing. With an idempotency key, each copy of the request gets the

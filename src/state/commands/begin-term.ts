@@ -1,7 +1,7 @@
 import type { NodeId } from '../../core/ids.ts';
 import { command } from '../command.ts';
 import { name, whole } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** A new leader's first command. Raft's log names no leaders, and every node should report each at the same index. */
 export const beginTerm = command({

@@ -8,7 +8,7 @@ import type { StoredSource } from '../../tasks/task.ts';
 import { command } from '../command.ts';
 import { flag } from '../field.ts';
 import { holding, isRefusal } from '../holding.ts';
-import { done, type Machine } from '../machine.ts';
+import { done, type ApplyContext } from '../apply-context.ts';
 import { writableTask } from '../saving.ts';
 import { sourceField } from '../source-fields.ts';
 
@@ -29,20 +29,20 @@ export const bindTask = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { offer, adopt, ...held }) {
-    const task = writableTask(machine, held);
+  apply(context, { offer, adopt, ...held }) {
+    const task = writableTask(context, held);
     if (isRefusal(task)) return task;
-    const [place, wanted] = [sourcePlaceOf(machine, task), wantedSourceOf(machine, task)];
-    const boundIndex = wanted?.boundIndex ?? machine.index;
+    const [place, wanted] = [sourcePlaceOf(context, task), wantedSourceOf(context, task)];
+    const boundIndex = wanted?.boundIndex ?? context.index;
     if (wanted === undefined || isSameRepository(wanted, offer)) {
-      keep(machine, place, { ...wanted, ...offer, commit: wanted?.commit ?? offer.commit, boundIndex });
-      bindToHolder(machine, task, offer);
-    } else if (isSettled(place) || isServed(machine, place.owner, wanted)) {
-      keep(machine, place, { ...wanted, boundIndex });
-      addNeed(machine, task, repositoryCapability(wanted));
+      keep(context, place, { ...wanted, ...offer, commit: wanted?.commit ?? offer.commit, boundIndex });
+      bindToHolder(context, task, offer);
+    } else if (isSettled(place) || isServed(context, place.owner, wanted)) {
+      keep(context, place, { ...wanted, boundIndex });
+      addNeed(context, task, repositoryCapability(wanted));
     } else if (adopt) {
-      keep(machine, hasEqualRows(place) ? place : { ...place, batch: undefined }, { ...offer, boundIndex: machine.index });
-      bindToHolder(machine, task, offer);
+      keep(context, hasEqualRows(place) ? place : { ...place, batch: undefined }, { ...offer, boundIndex: context.index });
+      bindToHolder(context, task, offer);
     }
     return done;
   },
@@ -56,7 +56,7 @@ const isSettled = (place: SourcePlace): boolean =>
   place.source?.boundIndex !== undefined && (place.batch === undefined || hasEqualRows(place));
 
 /** Whether an agent of the repository could take the task, now or once the agent is back. */
-function isServed({ registry }: Machine, task: StoredTask, source: StoredSource): boolean {
+function isServed({ registry }: ApplyContext, task: StoredTask, source: StoredSource): boolean {
   const [registered] = registry.query({ all: [repositoryCapability(source)], any: [], none: [], swarm: undefined }, undefined);
   if (registered === undefined) return source.hadWorkers === true;
   const all = [...ownNeedsOf(task), repositoryCapability(source)];
@@ -65,18 +65,18 @@ function isServed({ registry }: Machine, task: StoredTask, source: StoredSource)
   return false;
 }
 
-function keep({ tasks, batches }: Machine, { owner, batch }: SourcePlace, source: StoredSource): void {
+function keep({ tasks, batches }: ApplyContext, { owner, batch }: SourcePlace, source: StoredSource): void {
   if (batch === undefined) tasks.move(owner, { extras: { ...owner.extras, source } });
   else batches.put({ ...batch, source });
 }
 
-function bindToHolder(machine: Machine, task: StoredTask, offer: TaskSource): void {
+function bindToHolder(context: ApplyContext, task: StoredTask, offer: TaskSource): void {
   const capability = repositoryCapability(offer);
   // An agent that hasn't registered its repository could never get the task again.
-  if (task.agent !== undefined && machine.registry.satisfies(task.agent, [capability], undefined)) addNeed(machine, task, capability);
+  if (task.agent !== undefined && context.registry.satisfies(task.agent, [capability], undefined)) addNeed(context, task, capability);
 }
 
-function addNeed({ tasks }: Machine, task: StoredTask, capability: string): void {
+function addNeed({ tasks }: ApplyContext, task: StoredTask, capability: string): void {
   if (task.requires.includes(capability)) return;
   const requires = [...task.requires, capability];
   tasks.move(task, { requires, signature: signatureOf(task.with({ requires })) });

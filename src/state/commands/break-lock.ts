@@ -2,7 +2,7 @@ import { command } from '../command.ts';
 import { whole } from '../field.ts';
 import { emitTicket, lineUp, lockName } from '../locking.ts';
 import type { Ticket } from '../locks.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /**
  * Ends the holders of a lock that its sender has seen: those up to a fence. So a late copy spares their successors. A
@@ -21,16 +21,16 @@ export const breakLock = command({
   steps: 'usual',
   check: 'none',
   essence: ({ lock }) => lock,
-  apply(machine, { lock: name, upToFence }) {
-    const lock = machine.locks.get(name);
+  apply(context, { lock: name, upToFence }) {
+    const lock = context.locks.get(name);
     const isHit = ({ fence = Infinity, ended }: Ticket): boolean => fence <= upToFence && ended !== 'broken';
     if (lock === undefined || !lock.tickets.some(isHit)) return done;
     const line = lock.tickets.flatMap((ticket): readonly Ticket[] => {
       if (!isHit(ticket)) return [ticket];
-      emitTicket(machine, ticket, ticket.ended === 'kept' ? 'released' : 'broken');
+      emitTicket(context, ticket, ticket.ended === 'kept' ? 'released' : 'broken');
       return ticket.ended === 'kept' ? [] : [{ ...ticket, ended: 'broken' }];
     });
-    lineUp(machine, lock, line);
+    lineUp(context, lock, line);
     return done;
   },
 });

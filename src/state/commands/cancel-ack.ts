@@ -1,7 +1,7 @@
 import { endCancelling } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
-import { taskAccepted, wrongState } from '../machine.ts';
+import { taskAccepted, wrongState } from '../apply-context.ts';
 
 /** The agent has stopped working on a task that is being cancelled. */
 export const cancelAck = command({
@@ -15,11 +15,11 @@ export const cancelAck = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, ack) {
-    const task = heldTask(machine, ack);
+  apply(context, ack) {
+    const task = heldTask(context, ack);
     if (isRefusal(task)) return task;
     if (task.state !== 'cancelling') return wrongState(task);
-    endCancelling(machine, task, 'acknowledged');
+    endCancelling(context, task, 'acknowledged');
     return taskAccepted(task);
   },
 });

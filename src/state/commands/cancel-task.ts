@@ -3,7 +3,7 @@ import { isTerminal } from '../../tasks/task.ts';
 import { cancel } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { taskName } from '../field.ts';
-import { taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { taskAccepted, unknownTask, wrongState } from '../apply-context.ts';
 
 /** A waiting task ends at once. If an agent holds the task, it is asked to stop. */
 export const cancelTask = command({
@@ -17,14 +17,14 @@ export const cancelTask = command({
   streamScope: 'submit',
   steps: 'usual',
   check: 'none',
-  apply(machine, { task: id }) {
-    const task = machine.tasks.record(id);
+  apply(context, { task: id }) {
+    const task = context.tasks.record(id);
     if (task === undefined) return unknownTask(id);
     // The client may repeat a request whose answer was lost.
     if (task.state === 'cancelling' || task.state === 'cancelled')
-      return machine.version < versionWith.repeatableCancel ? wrongState(task) : taskAccepted(task);
+      return context.version < versionWith.repeatableCancel ? wrongState(task) : taskAccepted(task);
     if (isTerminal(task.state)) return wrongState(task);
-    cancel(machine, task, 'client');
+    cancel(context, task, 'client');
     return taskAccepted(task);
   },
 });

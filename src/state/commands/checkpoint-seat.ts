@@ -1,7 +1,7 @@
 import { digestLength, maxKeyLength, maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { text, whole } from '../field.ts';
-import { done, refused, staleSeat, unknownGroup } from '../machine.ts';
+import { done, refused, staleSeat, unknownGroup } from '../apply-context.ts';
 
 /** Shortest time between two checkpoints of a group. */
 const pauseMs = 1000;

@@ -1,4 +1,4 @@
-import { refused, taskAccepted, wrongState } from '../machine.ts';
+import { refused, taskAccepted, wrongState } from '../apply-context.ts';
 import { digestLength, maxKeyLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { text, whole } from '../field.ts';
@@ -16,13 +16,13 @@ export const checkpointTask = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, checkpoint) {
-    const task = heldTask(machine, checkpoint);
+  apply(context, checkpoint) {
+    const task = heldTask(context, checkpoint);
     if (isRefusal(task)) return task;
     if (task.state !== 'assigned' && task.state !== 'running') return wrongState(task);
     const { seq, digest, ref } = checkpoint;
     const last = task.checkpoint;
-    if (last === undefined || seq > last.seq) machine.tasks.move(task, { checkpoint: { seq, digest, ref } });
+    if (last === undefined || seq > last.seq) context.tasks.move(task, { checkpoint: { seq, digest, ref } });
     else if (seq !== last.seq || digest !== last.digest || ref !== last.ref) {
       return refused('wrong_state', `checkpoint ${last.seq} is already recorded`, { state: task.state, seq: last.seq });
     }

@@ -1,6 +1,6 @@
 import { defined } from '../../core/assert.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import { type CommandOutcome, type Machine, mayEndWith, refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { type CommandOutcome, type ApplyContext, mayEndWith, refused, taskAccepted, unknownTask, wrongState } from '../apply-context.ts';
 import { raceOf } from '../../tasks/races.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { noteModel, purgeAfterEnds, succeed } from '../../tasks/transitions.ts';
@@ -35,64 +35,64 @@ export const completeTask = command({
   batch: { target: ({ task }) => task },
   check: 'none',
   json: ({ result }) => ({ field: 'result', text: result }),
-  apply: (machine, report) => defined(completeEach(machine, [report])[0], 'each report has an outcome'),
+  apply: (context, report) => defined(completeEach(context, [report])[0], 'each report has an outcome'),
   applyRun: completeEach,
 });
 
 /** Gives each report its outcome. Plain reports on tasks that are alike end them as one run. */
-function completeEach(machine: Machine, reports: readonly Report[]): readonly CommandOutcome[] {
-  const { tasks } = machine;
+function completeEach(context: ApplyContext, reports: readonly Report[]): readonly CommandOutcome[] {
+  const { tasks } = context;
   const outcomes: CommandOutcome[] = [];
   let ended = 0;
   for (let report = reports[0]; report !== undefined; report = reports[outcomes.length]) {
-    const task = completable(machine, report);
+    const task = completable(context, report);
     if ('ok' in task) {
       outcomes.push(task);
       continue;
     }
     // Usage gives the task a record of its own, so that no other is like it.
-    recordUsage(machine, task, report.usage, true);
-    if (report.model !== undefined) noteModel(machine, task, report.model);
+    recordUsage(context, task, report.usage, true);
+    if (report.model !== undefined) noteModel(context, task, report.model);
     const at = outcomes.length;
-    const isCharged = machine.queues.of(task).settings.budget !== undefined;
+    const isCharged = context.queues.of(task).settings.budget !== undefined;
     const run = tasks.runFrom(task, (count) => {
       const next = reports[at + count];
       const held = isCharged || next === undefined || (next.usage ?? next.model) !== undefined ? undefined : tasks.record(next.task);
       return held?.fence === next?.fence ? held : undefined;
     });
     const results = reports.slice(at, at + run.length).map(({ result }) => result);
-    succeed(machine, run, results);
+    succeed(context, run, results);
     for (const each of run) outcomes.push(taskAccepted(each));
     ended += run.length;
   }
-  purgeAfterEnds(machine, ended);
+  purgeAfterEnds(context, ended);
   return outcomes;
 }
 
 /** The task if the report ends it, or else the report's outcome. */
-function completable(machine: Machine, { task: id, fence, result }: Report): StoredTask | CommandOutcome {
-  const task = machine.tasks.record(id);
+function completable(context: ApplyContext, { task: id, fence, result }: Report): StoredTask | CommandOutcome {
+  const task = context.tasks.record(id);
   if (task === undefined) return unknownTask(id);
   if (isFenced(task, fence)) {
-    keepOrphan(machine, task, fence, result);
+    keepOrphan(context, task, fence, result);
     return staleFence(task);
   }
   switch (task.state) {
     case 'assigned':
     case 'running':
     case 'cancelling':
-      if (!mayEndWith(machine, task, result.length) || !mayEndWith(machine, raceOf(machine, task) ?? task, result.length))
+      if (!mayEndWith(context, task, result.length) || !mayEndWith(context, raceOf(context, task) ?? task, result.length))
         return refused('overloaded', 'the results that unfinished tasks wait for fill the room they have');
       return task;
     case 'succeeded':
-      if (isResultHidden(machine, task)) return wrongState(task);
+      if (isResultHidden(context, task)) return wrongState(task);
       return task.result === result
         ? taskAccepted(task)
         : refused('already_completed', 'the task has another result', { state: task.state });
     case 'dead':
     case 'cancelled':
     case 'expired':
-      keepOrphan(machine, task, fence, result);
+      keepOrphan(context, task, fence, result);
       return wrongState(task);
     case 'blocked':
     case 'pending':
@@ -102,13 +102,13 @@ function completable(machine: Machine, { task: id, fence, result }: Report): Sto
 }
 
 /** True if another token has completed the task, and this one may not read. A repeat would confirm its guess. */
-function isResultHidden({ version, tokens, by }: Machine, { history }: StoredTask): boolean {
+function isResultHidden({ version, tokens, by }: ApplyContext, { history }: StoredTask): boolean {
   const token = by === undefined ? undefined : tokens.get(by);
   return version >= versionWith.hiddenTasks && token !== undefined && !mayRead(token) && (history.at(-1)?.by ?? by) !== by;
 }
 
 /** Keeps a late result for inspection. A fence that was never issued is a caller's error, not a late result. */
-function keepOrphan({ tasks, index, ts, limits }: Machine, task: StoredTask, fence: number, result: string): void {
+function keepOrphan({ tasks, index, ts, limits }: ApplyContext, task: StoredTask, fence: number, result: string): void {
   if (fence > task.fence || fence < 1) return;
   if (tasks.orphans().some((orphan) => orphan.task === task.id && orphan.fence === fence)) return;
   tasks.addOrphan({ task: task.id, fence, index, ts, result }, limits);

@@ -3,7 +3,7 @@ import { digestLength, maxDelayMs, maxKeyLength, maxNameLength } from '../bounds
 import { command } from '../command.ts';
 import { name, optional, setOf, text, whole } from '../field.ts';
 import { originOf } from '../machine-rights.ts';
-import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
+import { type CommandOutcome, done, type ApplyContext, refused } from '../apply-context.ts';
 import { isCommandTokenId, operatorId, scopes } from '../tokens.ts';
 
 /** Lets the bearer of a token use client ports. The log holds only the token's hash. */
@@ -27,20 +27,20 @@ export const createToken = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { token: id, ttlMs, ...rest }) {
-    const refusal = cannotCreateToken(machine, id);
+  apply(context, { token: id, ttlMs, ...rest }) {
+    const refusal = cannotCreateToken(context, id);
     if (refusal !== undefined) return refusal;
-    const { tokens, index, ts, by } = machine;
+    const { tokens, index, ts, by } = context;
     const { hash, agents, swarm, keys } = rest;
-    const latestTs = machine.version >= versionWith.commandTokensEnd && isCommandTokenId(id) ? tokens.get(by ?? '')?.endTs : undefined;
+    const latestTs = context.version >= versionWith.commandTokensEnd && isCommandTokenId(id) ? tokens.get(by ?? '')?.endTs : undefined;
     const endTs = ttlMs === undefined ? latestTs : Math.min(ts + ttlMs, latestTs ?? Infinity);
-    tokens.put({ id, hash, scopes: rest.scopes, agents, swarm, keys, endTs, creator: by, index, ...originOf(machine) });
+    tokens.put({ id, hash, scopes: rest.scopes, agents, swarm, keys, endTs, creator: by, index, ...originOf(context) });
     return done;
   },
 });
 
 /** Why no new token can have this id. Drops the expired tokens first. */
-export function cannotCreateToken({ tokens, limits, ts, version }: Machine, id: string): CommandOutcome | undefined {
+export function cannotCreateToken({ tokens, limits, ts, version }: ApplyContext, id: string): CommandOutcome | undefined {
   if (id === operatorId) return refused('invalid_argument', `the id ${id} stands for a node's operator; choose another`);
   if (id === 'leader' && version >= versionWith.leaderIdReserved)
     return refused('invalid_argument', 'the id leader stands for the leader in an audit; choose another');

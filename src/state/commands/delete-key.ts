@@ -1,4 +1,4 @@
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { maxKeyLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { optional, text, whole } from '../field.ts';
@@ -17,10 +17,10 @@ export const deleteKey = command({
   steps: 'usual',
   check: 'none',
   batch: byKey,
-  apply(machine, { key, ifVersion, ifHeld: grant }) {
-    const lost = lackOfLock(machine, grant);
+  apply(context, { key, ifVersion, ifHeld: grant }) {
+    const lost = lackOfLock(context, grant);
     if (lost !== undefined) return lost;
-    const { keys, index, ts, events } = machine;
+    const { keys, index, ts, events } = context;
     const before = keys.get(key);
     if (ifVersion !== undefined && ifVersion !== (before?.version ?? 0)) return versionMismatch(before?.version ?? 0);
     if (before === undefined) return refused('not_found', 'there is no such key');

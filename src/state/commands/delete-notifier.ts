@@ -1,5 +1,5 @@
 import { command } from '../command.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** Turns the summaries of batches off. */
 export const deleteNotifier = command({

@@ -1,9 +1,9 @@
 import { ruleTargets } from '../../tasks/rule.ts';
-import { emitQueue } from '../../tasks/task-machine.ts';
+import { emitQueue } from '../../tasks/task-apply-context.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
-import { done, type Machine, refused, unknownQueue } from '../machine.ts';
+import { done, type ApplyContext, refused, unknownQueue } from '../apply-context.ts';
 
 /** Removes a queue that nothing needs. Its ended tasks stay for their time. */
 export const deleteQueue = command({
@@ -18,17 +18,17 @@ export const deleteQueue = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { queue }) {
-    if (!machine.queues.has(queue)) return unknownQueue(queue);
-    const need = needOf(machine, queue);
+  apply(context, { queue }) {
+    if (!context.queues.has(queue)) return unknownQueue(queue);
+    const need = needOf(context, queue);
     if (need !== undefined) return refused('wrong_state', `queue ${queue} can't be deleted: ${need}`);
-    machine.queues.delete(queue);
-    emitQueue(machine, queue, 'deleted');
+    context.queues.delete(queue);
+    emitQueue(context, queue, 'deleted');
     return done;
   },
 });
 
-function needOf({ tasks, rules, schedules }: Machine, queue: string): string | undefined {
+function needOf({ tasks, rules, schedules }: ApplyContext, queue: string): string | undefined {
   if (queue === defaultQueue) return 'it takes the tasks that name no queue';
   const { waiting, held } = tasks.of(queue);
   if (waiting + held > 0) return `it has ${waiting + held} unfinished tasks`;

@@ -1,6 +1,6 @@
 import { command } from '../command.ts';
 import { name } from '../field.ts';
-import { done, unknownSchedule } from '../machine.ts';
+import { done, unknownSchedule } from '../apply-context.ts';
 
 /** Removes a schedule. The tasks that it has submitted stay. */
 export const deleteSchedule = command({

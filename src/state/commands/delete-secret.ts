@@ -1,4 +1,4 @@
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
 

@@ -1,5 +1,5 @@
 import type { AgentId } from '../../core/ids.ts';
-import { accepted, emitAgent, staleGeneration, unknownAgent } from '../machine.ts';
+import { accepted, emitAgent, staleGeneration, unknownAgent } from '../apply-context.ts';
 import { fillSeat } from '../../tasks/seating.ts';
 import { loseAgent, markDown } from '../lapses.ts';
 import { command } from '../command.ts';
@@ -20,19 +20,19 @@ export const deregisterAgent = command({
   steps: ({ agent }, state) => stepsOfLoss(agent, state),
   check: 'none',
   unseats: ({ agent }) => [agent],
-  apply(machine, { agent: id, generation, crashed }) {
-    const agent = machine.registry.get(id);
+  apply(context, { agent: id, generation, crashed }) {
+    const agent = context.registry.get(id);
     if (agent === undefined) return unknownAgent(id);
     if (generation !== undefined && generation !== agent.generation) return staleGeneration(agent);
     if (crashed === true) {
-      markDown(machine, [{ agent: id, generation: agent.generation }]);
+      markDown(context, [{ agent: id, generation: agent.generation }]);
       return accepted({ kind: 'agent', generation: agent.generation });
     }
-    loseAgent(machine, agent.id, 'agent_gone');
-    machine.registry.remove(agent.id);
-    machine.messages.forgetIfEmpty(agent.id);
-    emitAgent(machine, agent, 'gone', 'deregistered');
-    fillSeat(machine, agent.group);
+    loseAgent(context, agent.id, 'agent_gone');
+    context.registry.remove(agent.id);
+    context.messages.forgetIfEmpty(agent.id);
+    emitAgent(context, agent, 'gone', 'deregistered');
+    fillSeat(context, agent.group);
     return accepted({ kind: 'agent', generation: agent.generation });
   },
 });

@@ -1,5 +1,5 @@
 import type { AgentId } from '../../core/ids.ts';
-import { accepted, emitAgent, refused, staleGeneration, unknownAgent } from '../machine.ts';
+import { accepted, emitAgent, refused, staleGeneration, unknownAgent } from '../apply-context.ts';
 import { fillSeat } from '../../tasks/seating.ts';
 import { dayMs } from '../bounds.ts';
 import { command } from '../command.ts';
@@ -24,15 +24,15 @@ export const drainAgent = command({
   steps: 'usual',
   check: 'none',
   unseats: ({ agent }) => [agent],
-  apply(machine, { agent: id, generation, withinMs }) {
-    const agent = machine.registry.get(id);
+  apply(context, { agent: id, generation, withinMs }) {
+    const agent = context.registry.get(id);
     if (agent === undefined) return unknownAgent(id);
     if (generation !== undefined && generation !== agent.generation) return staleGeneration(agent);
     if (agent.state === 'down') return refused('wrong_state', 'the agent is down', { state: agent.state });
-    const endsTs = withinMs === undefined ? agent.drainEndsTs : Math.min(agent.drainEndsTs ?? Infinity, machine.ts + withinMs);
+    const endsTs = withinMs === undefined ? agent.drainEndsTs : Math.min(agent.drainEndsTs ?? Infinity, context.ts + withinMs);
     if (agent.state === 'up' || endsTs !== agent.drainEndsTs)
-      emitAgent(machine, machine.registry.setState(agent.id, 'draining', endsTs), 'draining', undefined);
-    fillSeat(machine, agent.group);
+      emitAgent(context, context.registry.setState(agent.id, 'draining', endsTs), 'draining', undefined);
+    fillSeat(context, agent.group);
     return accepted({ kind: 'agent', generation: agent.generation });
   },
 });

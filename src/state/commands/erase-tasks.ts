@@ -5,7 +5,7 @@ import { purge } from '../../tasks/transitions.ts';
 import { cleanUpPending } from '../cleaning-up.ts';
 import { command } from '../command.ts';
 import { list, taskName } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { taskSteps } from '../steps.ts';
 
 /**
@@ -24,8 +24,8 @@ export const eraseTasks = command({
   streamScope: 'never',
   steps: ({ ids }) => ids.length * taskSteps,
   check: 'none',
-  apply(machine, given) {
-    const { tasks, history, queues, limits, index, ts } = machine;
+  apply(context, given) {
+    const { tasks, history, queues, limits, index, ts } = context;
     const ids = new Set(given.ids.map(({ task }) => task));
     const known = [...ids].flatMap((id) => tasks.record(id) ?? []);
     const busy = known.find((task) => !isTerminal(task.state) || tasks.graph.isNamed(task));
@@ -42,7 +42,7 @@ export const eraseTasks = command({
         'overloaded',
         `nothing was erased: the limit is ${limits.maxErasures} erased ids; erase by time, with quorate history set --floor`,
       );
-    for (const task of known) purge(machine, task);
+    for (const task of known) purge(context, task);
     for (const id of ids) history.erase(id, index, ts);
     tasks.deleteOrphans(ids);
     for (const queue of queues.values())

@@ -1,7 +1,7 @@
 import { maxExpiredKeys, maxKeyLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list, text, whole } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** The leader has received no renewal of these keys in their time to live. A key that was written since stays. */
 export const expireKeys = command({

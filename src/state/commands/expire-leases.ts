@@ -1,4 +1,4 @@
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { isHeld } from '../../tasks/task.ts';
 import { lose } from '../../tasks/transitions.ts';
 import { maxItems } from '../bounds.ts';
@@ -19,10 +19,10 @@ export const expireLeases = command({
   steps: 'usual',
   check: 'none',
   unseats: ({ leases }, { tasks }) => leases.map(({ task }) => tasks.get(task)?.agent),
-  apply(machine, { leases }) {
+  apply(context, { leases }) {
     for (const lease of leases) {
-      const task = machine.tasks.record(lease.task);
-      if (task !== undefined && task.fence === lease.fence && isHeld(task.state)) lose(machine, task, 'lease_expired');
+      const task = context.tasks.record(lease.task);
+      if (task !== undefined && task.fence === lease.fence && isHeld(task.state)) lose(context, task, 'lease_expired');
     }
     return done;
   },

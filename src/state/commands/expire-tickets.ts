@@ -2,7 +2,7 @@ import { maxExpiredKeys } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list, whole } from '../field.ts';
 import { endTickets } from '../locking.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** The leader has received no renewal of these tickets in their time to live. */
 export const expireTickets = command({
@@ -17,8 +17,8 @@ export const expireTickets = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { expired }) {
-    endTickets(machine, new Set(expired.flatMap(({ number }) => machine.locks.tickets.get(number) ?? [])), 'expired');
+  apply(context, { expired }) {
+    endTickets(context, new Set(expired.flatMap(({ number }) => context.locks.tickets.get(number) ?? [])), 'expired');
     return done;
   },
 });

@@ -3,7 +3,7 @@ import { maxItems } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list, whole } from '../field.ts';
 import { holding } from '../holding.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /**
  * The cluster has stood still for `pausedMs`, so these attempts time out that much later. No attempt gets more than

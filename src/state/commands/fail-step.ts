@@ -18,17 +18,17 @@ export const failStep = command({
   ...savingFacts,
   since: 7,
   check: 'none',
-  apply(machine, given) {
-    const task = writableTask(machine, given);
+  apply(context, given) {
+    const task = writableTask(context, given);
     if (isRefusal(task)) return task;
     const { name, attempt, error, usage } = given;
     const before = logbookOf(task);
     const known = before.retries.find((each) => each.name === name);
-    if (attempt <= (known?.attempts ?? 0) || stepNamed(before, name) !== undefined) return savingAccepted(machine, task, usage);
+    if (attempt <= (known?.attempts ?? 0) || stepNamed(before, name) !== undefined) return savingAccepted(context, task, usage);
     const logbook = amended(before, { retries: [...before.retries.filter((each) => each !== known), { name, attempts: attempt, error }] });
-    const lack = lackInLogbook(machine, task, logbook, `step ${name}`);
+    const lack = lackInLogbook(context, task, logbook, `step ${name}`);
     if (lack !== undefined) return lack;
-    writeLogbook(machine, task, { logbook });
-    return savingAccepted(machine, task, usage);
+    writeLogbook(context, task, { logbook });
+    return savingAccepted(context, task, usage);
   },
 });

@@ -5,7 +5,7 @@ import { command } from '../command.ts';
 import { failAttempt } from '../failing.ts';
 import { flag, since, text } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
-import { taskAccepted, wrongState } from '../machine.ts';
+import { taskAccepted, wrongState } from '../apply-context.ts';
 import { usageField } from '../work-fields.ts';
 
 /** Records a failed attempt. If the failure is retryable and attempts are left, the task is requeued after a pause. */
@@ -27,12 +27,12 @@ export const failTask = command({
   steps: 'usual',
   check: 'none',
   unseats: ({ task }, { tasks }) => [tasks.get(task)?.agent],
-  apply(machine, failure) {
-    const task = heldTask(machine, failure);
+  apply(context, failure) {
+    const task = heldTask(context, failure);
     if (isRefusal(task)) return task;
     if (!isHeld(task.state)) return wrongState(task);
-    recordUsage(machine, task, failure.usage, true);
-    failAttempt(machine, task, failure);
+    recordUsage(context, task, failure.usage, true);
+    failAttempt(context, task, failure);
     return taskAccepted(task);
   },
 });

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../core/ids.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
 

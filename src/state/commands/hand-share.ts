@@ -3,7 +3,7 @@ import { isSignedBy } from '../../crypto/signed-text.ts';
 import { digestLength, maxShareLength, signatureLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, text } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { handedText } from '../secrets.ts';
 
 /** Hands a node's share to the recipient that the members approved. The share is sealed to that recipient. */

@@ -1,4 +1,4 @@
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { digestLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { text } from '../field.ts';
@@ -18,11 +18,11 @@ export const joinMember = command({
   check: 'none',
   audited: ({ member: record }) => record,
   essence: ({ member: { nodeId, name, http, peer, promote } }) => [nodeId, name, http, peer, promote],
-  apply(machine, { tokenHash, member: record }) {
-    const { members, ts } = machine;
+  apply(context, { tokenHash, member: record }) {
+    const { members, ts } = context;
     const known = members.get(record.nodeId);
     if (known !== undefined && known.name === record.name && known.http === record.http && known.peer === record.peer) return done;
-    const refusal = cannotPut(machine, record);
+    const refusal = cannotPut(context, record);
     if (refusal !== undefined) return refusal;
     // Under another name, the node would outlast the revocation of its machine.
     const holder = members.holderOf(tokenHash) ?? record.name;

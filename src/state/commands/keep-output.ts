@@ -4,7 +4,7 @@ import { maxOutputBytes } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, text, whole } from '../field.ts';
 import { holding } from '../holding.ts';
-import { done, type Machine, unknownTask } from '../machine.ts';
+import { done, type ApplyContext, unknownTask } from '../apply-context.ts';
 
 /**
  * Adds a piece of an attempt's output to the history. The node that has got it from the agent gives this command, also
@@ -22,16 +22,16 @@ export const keepOutput = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { task: id, fence, createdIndex, queue, offset, text: written }) {
-    if (mayBeErased(machine, id, createdIndex)) return unknownTask(id);
+  apply(context, { task: id, fence, createdIndex, queue, offset, text: written }) {
+    if (mayBeErased(context, id, createdIndex)) return unknownTask(id);
     const [task, bytes] = [{ id, createdIndex, queue }, new TextEncoder().encode(written)];
-    if (historyModeOf(machine, task) !== 'none') keepRecord(machine, task, { kind: 'output', fence, offset, length: bytes.length, bytes });
+    if (historyModeOf(context, task) !== 'none') keepRecord(context, task, { kind: 'output', fence, offset, length: bytes.length, bytes });
     return done;
   },
 });
 
 /** An erasure hides only earlier records, so late output would outlast it. */
-function mayBeErased({ tasks, history }: Machine, id: TaskId, createdIndex: number): boolean {
+function mayBeErased({ tasks, history }: ApplyContext, id: TaskId, createdIndex: number): boolean {
   if (tasks.get(id)?.createdIndex === createdIndex) return false;
   const removed = tasks.purged(id);
   // An erasure that has left the list has raised the floor.

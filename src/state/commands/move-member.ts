@@ -2,7 +2,7 @@ import type { NodeId } from '../../core/ids.ts';
 import { maxKeyLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, text } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 
 /**
  * Stores the new addresses of the node that sends it. A learner may send it too, so it changes nothing else, and

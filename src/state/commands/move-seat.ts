@@ -5,7 +5,7 @@ import { giveSeat } from '../../tasks/seating.ts';
 import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, optional, text, whole } from '../field.ts';
-import { done, refused, staleSeat, unknownAgent, unknownGroup } from '../machine.ts';
+import { done, refused, staleSeat, unknownAgent, unknownGroup } from '../apply-context.ts';
 
 /**
  * Gives a group's seat to a member by hand. With `fence`, only if the seat has not moved since. The move closes a
@@ -23,17 +23,17 @@ export const moveSeat = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { group, to, fence }) {
-    const [seat, heir] = [machine.seats.get(group), machine.registry.get(to)];
+  apply(context, { group, to, fence }) {
+    const [seat, heir] = [context.seats.get(group), context.registry.get(to)];
     if (seat === undefined) return unknownGroup(group);
     if ((fence ?? seat.fence) !== seat.fence) return staleSeat(seat);
     if (heir === undefined) return unknownAgent(to);
     if (heir.group !== group) return refused('wrong_state', `agent ${to} is not a member of the group ${group}`);
     if (heir.state !== 'up') return refused('wrong_state', `agent ${to} is ${heir.state}`);
     if (seat.holder === to) return done;
-    if (machine.ts < (heir.breaker?.trialTs ?? 0)) return refused('wrong_state', `agent ${to} has an open breaker`);
-    giveSeat(machine, group, heir);
-    if (isBroken(heir)) closeBreaker(machine, heir);
+    if (context.ts < (heir.breaker?.trialTs ?? 0)) return refused('wrong_state', `agent ${to} has an open breaker`);
+    giveSeat(context, group, heir);
+    if (isBroken(heir)) closeBreaker(context, heir);
     return done;
   },
 });

@@ -3,7 +3,7 @@ import { isPausedByBase, sourcePlaceOf } from '../../tasks/sources.ts';
 import type { StoredSource } from '../../tasks/task.ts';
 import { command } from '../command.ts';
 import { oneOf, optional, taskName } from '../field.ts';
-import { done, type Machine, unknownTask } from '../machine.ts';
+import { done, type ApplyContext, unknownTask } from '../apply-context.ts';
 import { unknownBatch } from '../row-rules.ts';
 import { sourceField } from '../source-fields.ts';
 
@@ -23,34 +23,34 @@ export const moveSource = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { of, id, to }) {
-    const { batches, tasks } = machine;
+  apply(context, { of, id, to }) {
+    const { batches, tasks } = context;
     if (of === 'batch') {
       const batch = batches.get(id);
       if (batch === undefined) return unknownBatch(id);
       if (batch.source === undefined) return done;
-      batches.put({ ...batch, source: moved(machine, batch.source, to), isPaused: batch.isPaused && !isPausedByBase(batch) });
-      wakeWorkers(machine, batch.source);
+      batches.put({ ...batch, source: moved(context, batch.source, to), isPaused: batch.isPaused && !isPausedByBase(batch) });
+      wakeWorkers(context, batch.source);
       return done;
     }
     const task = tasks.record(id);
     if (task === undefined) return unknownTask(id);
-    const { source, owner } = sourcePlaceOf(machine, task);
+    const { source, owner } = sourcePlaceOf(context, task);
     if (source === undefined) return done;
-    tasks.move(owner, { extras: { ...owner.extras, source: moved(machine, source, to) } });
-    wakeWorkers(machine, source);
+    tasks.move(owner, { extras: { ...owner.extras, source: moved(context, source, to) } });
+    wakeWorkers(context, source);
     return done;
   },
 });
 
-function moved({ index }: Machine, source: StoredSource, to: TaskSource | undefined): StoredSource {
+function moved({ index }: ApplyContext, source: StoredSource, to: TaskSource | undefined): StoredSource {
   const { repository, name, hadWorkers, boundIndex } = source;
   const commit = to !== undefined && isSameRepository(source, to) ? to.commit : undefined;
   return { repository, name, commit, hadWorkers, boundIndex: boundIndex === undefined ? undefined : index };
 }
 
 /** Workers may rest because their setup failed on the former commit. The rests of accounts stay. */
-function wakeWorkers({ registry }: Machine, source: StoredSource): void {
+function wakeWorkers({ registry }: ApplyContext, source: StoredSource): void {
   for (const { id, rest } of Array.from(registry.restable()))
     if (rest !== undefined && registry.satisfies(id, [repositoryCapability(source)], undefined)) registry.setRest(id, undefined);
 }

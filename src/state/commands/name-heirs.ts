@@ -3,7 +3,7 @@ import { maxHeirs } from '../../registry/seats.ts';
 import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list, name, text, whole } from '../field.ts';
-import { done, unknownGroup } from '../machine.ts';
+import { done, unknownGroup } from '../apply-context.ts';
 
 /** Says who gets a seat once it is free, the member with the newest state first. It never moves the seat itself. */
 export const nameHeirs = command({

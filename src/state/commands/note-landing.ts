@@ -4,7 +4,7 @@ import { digestLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, taskName, text, whole } from '../field.ts';
 import { holding, isRefusal } from '../holding.ts';
-import { done, refused, unknownTask } from '../machine.ts';
+import { done, refused, unknownTask } from '../apply-context.ts';
 import { writableTask } from '../saving.ts';
 
 /**
@@ -31,13 +31,13 @@ export const noteLanding = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { change: id, createdIndex, queue, commit, note, ...held }) {
-    const landing = writableTask(machine, held);
+  apply(context, { change: id, createdIndex, queue, commit, note, ...held }) {
+    const landing = writableTask(context, held);
     if (isRefusal(landing)) return landing;
     if (landing.type !== landingType) return refused('invalid_argument', `task ${landing.id} is no landing`);
     // An erasure hides only earlier records, so a late note would outlast it.
-    if ((machine.history.erasures.get(id)?.index ?? 0) > createdIndex) return unknownTask(id);
-    keepRecord(machine, { id, createdIndex, queue }, { kind: 'landing', commit, note });
+    if ((context.history.erasures.get(id)?.index ?? 0) > createdIndex) return unknownTask(id);
+    keepRecord(context, { id, createdIndex, queue }, { kind: 'landing', commit, note });
     return done;
   },
 });

@@ -6,7 +6,7 @@ import { approve, onGateOpened } from '../../tasks/unblocking.ts';
 import { maxNameLength, maxNoteLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, taskName, oneOf, optional, text } from '../field.ts';
-import { refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { refused, taskAccepted, unknownTask, wrongState } from '../apply-context.ts';
 
 /**
  * A person opens a gate of a blocked task, or refuses to, which cancels the task. If some predecessors have failed, the
@@ -30,8 +30,8 @@ export const openGate = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { task: id, gate, open, who, reason }) {
-    const { tasks } = machine;
+  apply(context, { task: id, gate, open, who, reason }) {
+    const { tasks } = context;
     const task = tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'blocked') return wrongState(task);
@@ -41,15 +41,15 @@ export const openGate = command({
     if (gate === 'approval' && open && approval === 'vote')
       return refused('certificate_required', 'only a vote of the members can approve this task');
     const note = [who, reason].filter((part) => part !== undefined).join(': ') || undefined;
-    if (!open) end(machine, task, 'cancelled', { cancelReason: 'client' }, 'rejected', note);
-    else if (gate === 'approval') approve(machine, task, note);
+    if (!open) end(context, task, 'cancelled', { cancelReason: 'client' }, 'rejected', note);
+    else if (gate === 'approval') approve(context, task, note);
     else {
-      const awaited = awaitedBy(machine, task);
+      const awaited = awaitedBy(context, task);
       // Those that are passed over already count too, so that a repeat changes nothing.
       const hasFailed =
-        machine.version >= versionWith.onlyFailedPassed && after.some((each) => isFailure(tasks.get(each)?.state ?? 'succeeded'));
+        context.version >= versionWith.onlyFailedPassed && after.some((each) => isFailure(tasks.get(each)?.state ?? 'succeeded'));
       for (const before of hasFailed ? awaited.filter(({ state }) => isFailure(state)) : awaited) tasks.open({ before, task });
-      onGateOpened(machine, task, 'opened', note);
+      onGateOpened(context, task, 'opened', note);
     }
     return taskAccepted(task);
   },

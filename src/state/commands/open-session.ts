@@ -1,4 +1,4 @@
-import { accepted } from '../machine.ts';
+import { accepted } from '../apply-context.ts';
 import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { text } from '../field.ts';

@@ -1,6 +1,6 @@
 import { command } from '../command.ts';
 import { flag, name } from '../field.ts';
-import { done, unknownSchedule } from '../machine.ts';
+import { done, unknownSchedule } from '../apply-context.ts';
 
 /** Pauses a schedule, or resumes it. The dates of a pause make no task, and are not made up for. */
 export const pauseSchedule = command({

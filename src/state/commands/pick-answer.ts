@@ -5,7 +5,7 @@ import { adoptAnswer, purgeAfterEnds } from '../../tasks/transitions.ts';
 import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { optional, taskName, text } from '../field.ts';
-import { refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { refused, taskAccepted, unknownTask, wrongState } from '../apply-context.ts';
 
 /**
  * A person ends a race without agreement with the answer of one runner. A retry gives the race runners with other ids,
@@ -23,8 +23,8 @@ export const pickAnswer = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { task: id, runner, who }) {
-    const race = machine.tasks.record(id);
+  apply(context, { task: id, runner, who }) {
+    const race = context.tasks.record(id);
     if (race === undefined) return unknownTask(id);
     if (isTerminal(race.state)) return wrongState(race);
     if (!isDisputed(race)) return refused('wrong_state', `task ${id} doesn't wait for a person to pick an answer`, { state: race.state });
@@ -32,8 +32,8 @@ export const pickAnswer = command({
     const picked = answers.find((each) => each.runner === runner);
     if (picked === undefined)
       return refused('invalid_argument', `${runner} has given no answer; pick one of ${answers.map((each) => each.runner).join(', ')}`);
-    adoptAnswer(machine, race, [picked], who ?? machine.by ?? 'a person');
-    purgeAfterEnds(machine, 1);
+    adoptAnswer(context, race, [picked], who ?? context.by ?? 'a person');
+    purgeAfterEnds(context, 1);
     return taskAccepted(race);
   },
 });

@@ -1,4 +1,4 @@
-import { done, refused, unknownTask, wrongState } from '../machine.ts';
+import { done, refused, unknownTask, wrongState } from '../apply-context.ts';
 import { keepRecord } from '../../tasks/keeping.ts';
 import { purge } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
@@ -19,13 +19,13 @@ export const purgeTask = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { task: id }) {
-    const task = machine.tasks.record(id);
+  apply(context, { task: id }) {
+    const task = context.tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'dead') return wrongState(task);
-    if (machine.tasks.graph.isNamed(task)) return refused('wrong_state', 'unfinished tasks name the task in after', { state: task.state });
-    purge(machine, task);
-    keepRecord(machine, task, { kind: 'dropped' });
+    if (context.tasks.graph.isNamed(task)) return refused('wrong_state', 'unfinished tasks name the task in after', { state: task.state });
+    purge(context, task);
+    keepRecord(context, task, { kind: 'dropped' });
     return done;
   },
 });

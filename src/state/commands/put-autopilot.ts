@@ -1,7 +1,7 @@
 import { defaultPolicy, maxPolicyMs, minPolicyMs, modes } from '../../placement/policy.ts';
 import { command } from '../command.ts';
 import { oneOf, optional, whole } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 const duration = optional(whole(minPolicyMs, maxPolicyMs));
 

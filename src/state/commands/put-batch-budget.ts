@@ -3,7 +3,7 @@ import { maxUnits } from '../../tasks/limits.ts';
 import { isSameUnit } from '../../tasks/usage.ts';
 import { command } from '../command.ts';
 import { taskName } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { unknownBatch } from '../row-rules.ts';
 import { usageField } from '../work-fields.ts';
 

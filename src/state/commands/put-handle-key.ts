@@ -1,6 +1,6 @@
 import { command } from '../command.ts';
 import { text, where } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** Sets the key for the MACs of handles. The first one stays, so that a handle is valid under every leader. */
 export const putHandleKey = command({

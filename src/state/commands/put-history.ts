@@ -1,7 +1,7 @@
 import { historyKeepMs } from '../../tasks/history-table.ts';
 import { command } from '../command.ts';
 import { optional, whole } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** Changes the given settings of the history. The floor only rises, to the present at most. */
 export const putHistory = command({

@@ -1,5 +1,5 @@
 import { originOf } from '../machine-rights.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { digestLength, maxDelayMs } from '../bounds.ts';
 import { command } from '../command.ts';
 import { text, whole } from '../field.ts';
@@ -18,12 +18,12 @@ export const putJoinToken = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { hash, ttlMs }) {
-    const { members, limits, ts } = machine;
+  apply(context, { hash, ttlMs }) {
+    const { members, limits, ts } = context;
     members.expireTokens(ts);
     if (members.tokenCount >= limits.maxJoinTokens)
       return refused('overloaded', `there are ${limits.maxJoinTokens} unused tokens; use them or let them expire`);
-    members.putToken(hash, { endTs: ts + ttlMs, ...originOf(machine) });
+    members.putToken(hash, { endTs: ts + ttlMs, ...originOf(context) });
     return done;
   },
 });

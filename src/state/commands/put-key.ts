@@ -1,7 +1,7 @@
 import type { LogIndex } from '../../core/ids.ts';
 import { needsNoRoom, upgradeKeys } from '../../core/permit.ts';
 import { versionWith } from '../../core/state-rules.ts';
-import { accepted, type CommandOutcome, lackOfKeyRoom, refused } from '../machine.ts';
+import { accepted, type CommandOutcome, lackOfKeyRoom, refused } from '../apply-context.ts';
 import { keyTtlMs, maxKeyLength, maxValueLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { optional, since, text, whole } from '../field.ts';
@@ -29,16 +29,16 @@ export const putKey = command({
   steps: 'quick',
   check: 'none',
   batch: byKey,
-  apply(machine, { key, value, ifVersion, ttlMs, ifHeld: grant }) {
-    const lost = lackOfLock(machine, grant);
+  apply(context, { key, value, ifVersion, ttlMs, ifHeld: grant }) {
+    const lost = lackOfLock(context, grant);
     if (lost !== undefined) return lost;
-    const { keys, index, ts, events } = machine;
+    const { keys, index, ts, events } = context;
     const before = keys.get(key);
     const version = before?.version ?? 0;
     if (ifVersion !== undefined && ifVersion !== version) return versionMismatch(version);
     const growth = before === undefined ? key.length + value.length : value.length - before.value.length;
-    const isExempt = needsNoRoom(key) && machine.version >= versionWith.permitNeedsNoRoom;
-    const lack = isExempt ? undefined : lackOfKeyRoom(machine, before === undefined ? 1 : 0, growth);
+    const isExempt = needsNoRoom(key) && context.version >= versionWith.permitNeedsNoRoom;
+    const lack = isExempt ? undefined : lackOfKeyRoom(context, before === undefined ? 1 : 0, growth);
     if (lack !== undefined) return lack;
     keys.put(key, value, index, ttlMs);
     events.push({ kind: 'key', index, ts, key, version: index });

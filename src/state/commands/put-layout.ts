@@ -1,7 +1,7 @@
 import { flawOfLayout } from '../../placement/layout.ts';
 import { command } from '../command.ts';
 import { optional, whole } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { layoutField } from '../placement.ts';
 
 /**

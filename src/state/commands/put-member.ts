@@ -1,6 +1,6 @@
 import type { NodeId } from '../../core/ids.ts';
 import type { MemberRecord } from '../members.ts';
-import { done, type Machine, type CommandOutcome, refused } from '../machine.ts';
+import { done, type ApplyContext, type CommandOutcome, refused } from '../apply-context.ts';
 import { maxKeyLength, maxLabelLength, maxTags } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, group, labels, name, since, text } from '../field.ts';
@@ -32,15 +32,15 @@ export const putMember = command({
   steps: 'usual',
   check: 'none',
   audited: ({ member: record }) => record,
-  apply(machine, { member: record }) {
-    const refusal = cannotPut(machine, record);
+  apply(context, { member: record }) {
+    const refusal = cannotPut(context, record);
     if (refusal !== undefined) return refusal;
-    machine.members.put(record);
+    context.members.put(record);
     return done;
   },
 });
 
-export function cannotPut({ members, limits }: Machine, record: MemberRecord): CommandOutcome | undefined {
+export function cannotPut({ members, limits }: ApplyContext, record: MemberRecord): CommandOutcome | undefined {
   const other = members.all().find((known) => known.name === record.name && known.nodeId !== record.nodeId);
   if (other !== undefined) return refused('id_conflict', `the name ${record.name} is node ${other.nodeId}'s`);
   if (members.get(record.nodeId) === undefined && members.size >= limits.maxMembers)

@@ -1,6 +1,6 @@
 import { command } from '../command.ts';
 import { flag, oneOf, optional, text, whole } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { notifierLimits, receiverKinds } from '../notifier.ts';
 
 /** Names the receiver of the summaries of batches. It also gets those that the former receiver has not accepted. */

@@ -3,14 +3,14 @@ import { versionWith } from '../../core/state-rules.ts';
 import { isSameRate, underRate } from '../../tasks/bucket.ts';
 import { periodEndTs } from '../../tasks/gates/budget.ts';
 import { newQueue, type QueueSettings } from '../../tasks/queues.ts';
-import { emitQueue } from '../../tasks/task-machine.ts';
+import { emitQueue } from '../../tasks/task-apply-context.ts';
 import { noteFill } from '../../tasks/transitions.ts';
 import { isSameUnit } from '../../tasks/usage.ts';
 import { maxNameLength, maxNoteLength, queueBounds } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, Flaw, name, optional, plain, text } from '../field.ts';
 import { json, patched } from '../json-field.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { settingsField } from '../work-fields.ts';
 
 /** Enough to pause a queue or to change its limits. */
@@ -36,27 +36,27 @@ export const putQueue = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { queue: id, patch, paused, who, reason }) {
-    const { queues, limits, ts, by } = machine;
+  apply(context, { queue: id, patch, paused, who, reason }) {
+    const { queues, limits, ts, by } = context;
     const queue = queues.get(id) ?? newQueue(id);
     if (!queues.has(id) && queues.size >= limits.maxQueues)
       return refused('overloaded', `there are ${limits.maxQueues} queues; delete some`);
-    const settings = settingsAfter(queue.settings, patch, machine.version);
+    const settings = settingsAfter(queue.settings, patch, context.version);
     if (settings instanceof Flaw) return refused('invalid_argument', settings.detail);
     const wasPaused = queue.pause !== undefined;
     // Tasks that came together beyond the burst are still being paid off.
-    const keepsIntake = machine.version >= versionWith.intakeKept && isSameRate(queue.settings.intake, settings.intake);
+    const keepsIntake = context.version >= versionWith.intakeKept && isSameRate(queue.settings.intake, settings.intake);
     const spentUntilTs = (queue.settings.budget && periodEndTs(queue.settings.budget, queue.spentTs)) ?? Infinity;
     // Without periods, the spending of one that has ended would count again, and forever.
-    if (machine.version >= versionWith.endedPeriodsForgotten && settings.budget?.perMs === undefined && spentUntilTs <= ts)
+    if (context.version >= versionWith.endedPeriodsForgotten && settings.budget?.perMs === undefined && spentUntilTs <= ts)
       queue.spent = new Map();
     queues.set(id, queue);
     queue.settings = settings;
     queue.rateUs = underRate(settings.rate, queue.rateUs, ts);
     if (!keepsIntake) queue.intakeUs = underRate(settings.intake, queue.intakeUs, ts);
     if (paused !== undefined) queue.pause = paused ? { by: who ?? by, reason, ts } : undefined;
-    emitQueue(machine, id, (paused ?? wasPaused) === wasPaused ? 'set' : wasPaused ? 'resumed' : 'paused');
-    noteFill(machine, id);
+    emitQueue(context, id, (paused ?? wasPaused) === wasPaused ? 'set' : wasPaused ? 'resumed' : 'paused');
+    noteFill(context, id);
     return done;
   },
 });

@@ -3,7 +3,7 @@ import { excessOf, ruleTargets } from '../../tasks/rule.ts';
 import { maxRuleSteps } from '../bounds.ts';
 import { command } from '../command.ts';
 import { optional, whole } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { rulesField } from '../work-fields.ts';
 
 /** Replaces the rule table as a whole. With `ifVersion`, only if that is still its version. */

@@ -4,7 +4,7 @@ import { defaultQueue } from '../../tasks/task.ts';
 import { raceConflict, swarmConflict, timeConflict } from '../admission.ts';
 import { command } from '../command.ts';
 import { flawOfTasks } from '../input-rules.ts';
-import { type CommandOutcome, done, type Machine, refused, unknownQueue } from '../machine.ts';
+import { type CommandOutcome, done, type ApplyContext, refused, unknownQueue } from '../apply-context.ts';
 import { scheduleFields, taskOfDate } from '../schedules.ts';
 import type { Submission } from '../work-fields.ts';
 
@@ -22,8 +22,8 @@ export const putSchedule = command({
   steps: 'usual',
   check: ({ tasks }) => flawOfTasks(tasks),
   submissions: ({ tasks }) => tasks,
-  apply(machine, { op: _op, ...schedule }) {
-    const { schedules, queues, limits, version } = machine;
+  apply(context, { op: _op, ...schedule }) {
+    const { schedules, queues, limits, version } = context;
     const before = schedules.get(schedule.name);
     if (before === undefined && schedules.size >= limits.maxSchedules)
       return refused('overloaded', `there are ${limits.maxSchedules} schedules; delete some`);
@@ -31,7 +31,7 @@ export const putSchedule = command({
     const queue = task?.queue;
     if (queue !== undefined && !queues.has(queue)) return unknownQueue(queue);
     const conflict =
-      version < versionWith.checkedSchedules || task === undefined ? undefined : (conflictOf(machine, task) ?? timeConflict(machine, task));
+      version < versionWith.checkedSchedules || task === undefined ? undefined : (conflictOf(context, task) ?? timeConflict(context, task));
     if (conflict !== undefined) return conflict;
     if (task?.options?.race !== undefined) {
       if (schedule.overlap === 'queue') return refused('invalid_argument', "a race can't wait in line; choose the overlap skip");
@@ -46,7 +46,7 @@ export const putSchedule = command({
 });
 
 /** The rejection of a task if every queue that it may get is for another swarm. */
-function conflictOf({ queues, rules }: Machine, task: Submission): CommandOutcome | undefined {
+function conflictOf({ queues, rules }: ApplyContext, task: Submission): CommandOutcome | undefined {
   const rule = task.queue === undefined ? rules.ruleFor(task) : undefined;
   const targets = rule === undefined ? [{ queue: task.queue ?? defaultQueue }] : ruleTargets(rule);
   const conflicts = targets.map(({ queue }) => queues.get(queue)).map((queue) => queue && swarmConflict(queue, task));

@@ -2,7 +2,7 @@ import type { NodeId } from '../../core/ids.ts';
 import { keyLength, signatureLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, text, whole } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { isOwnKey } from '../secrets.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { accepted, refused } from '../machine.ts';
+import { accepted, refused } from '../apply-context.ts';
 import { maxSecretLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, text } from '../field.ts';

@@ -3,7 +3,7 @@ import { isBlocked } from '../../tasks/unblocking.ts';
 import { become } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { taskName } from '../field.ts';
-import { refused, taskAccepted, unknownTask } from '../machine.ts';
+import { refused, taskAccepted, unknownTask } from '../apply-context.ts';
 import { taskSteps } from '../steps.ts';
 import { usageField } from '../work-fields.ts';
 
@@ -20,8 +20,8 @@ export const putTaskBudget = command({
   streamScope: 'approve',
   steps: () => taskSteps * stepLimits.family,
   check: 'none',
-  apply(machine, { task: id, budget }) {
-    const { tasks } = machine;
+  apply(context, { task: id, budget }) {
+    const { tasks } = context;
     const task = tasks.record(id);
     if (task === undefined) return unknownTask(id);
     const before = task.extras?.budget;
@@ -35,7 +35,7 @@ export const putTaskBudget = command({
       return refused('invalid_argument', `the budget of task ${id} has ${Object.keys(before).join(', ')}, and not ${unknown}`);
     tasks.move(task, { extras: { ...task.extras, budget: { ...before, ...budget } } });
     for (const member of tasks.families.membersOf(task))
-      if (member.state === 'blocked' && !isBlocked(machine, member)) become(machine, member, 'pending', {}, 'budget_raised');
+      if (member.state === 'blocked' && !isBlocked(context, member)) become(context, member, 'pending', {}, 'budget_raised');
     return taskAccepted(task);
   },
 });

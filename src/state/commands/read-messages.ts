@@ -1,7 +1,7 @@
 import type { AgentId } from '../../core/ids.ts';
 import { command } from '../command.ts';
 import { name, whole } from '../field.ts';
-import { done, unknownAgent } from '../machine.ts';
+import { done, unknownAgent } from '../apply-context.ts';
 
 /** Removes an agent's messages up to a number. Later ones have higher numbers, so a repeat removes no more. */
 export const readMessages = command({

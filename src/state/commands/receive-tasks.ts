@@ -5,7 +5,7 @@ import { maxItems } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
-import { done, wrongState } from '../machine.ts';
+import { done, wrongState } from '../apply-context.ts';
 import { taskSteps } from '../steps.ts';
 
 /**
@@ -24,15 +24,15 @@ export const receiveTasks = command({
   streamScope: 'work',
   steps: ({ tasks }) => taskSteps * tasks.length,
   check: 'none',
-  apply(machine, { tasks }) {
+  apply(context, { tasks }) {
     const received: StoredTask[] = [];
     for (const each of tasks) {
-      const task = heldTask(machine, each);
+      const task = heldTask(context, each);
       if (isRefusal(task)) return task;
       if (task.state !== 'assigned' && task.state !== 'running') return wrongState(task);
       received.push(task);
     }
-    for (const run of streaksOf(received, areSiblings)) machine.tasks.receive(run);
+    for (const run of streaksOf(received, areSiblings)) context.tasks.receive(run);
     return done;
   },
 });

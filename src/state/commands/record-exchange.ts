@@ -1,7 +1,7 @@
 import type { NodeId } from '../../core/ids.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** More than the exchanges of an hour, in which each of 99 voters may leave and return. */
 const maxKept = 256;

@@ -4,7 +4,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import { type Agent, registrationLength } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import { flawOfTags } from '../input-rules.ts';
-import { accepted, emitAgent, refused } from '../machine.ts';
+import { accepted, emitAgent, refused } from '../apply-context.ts';
 import { fillSeat } from '../../tasks/seating.ts';
 import { forgetAgent, loseAgent } from '../lapses.ts';
 import {
@@ -86,8 +86,8 @@ export const registerAgent = command({
     ...(account === undefined ? [] : [account]),
     ...(hold === undefined ? [] : [hold]),
   ],
-  apply(machine, registration) {
-    const { registry, limits, index, by, version } = machine;
+  apply(context, registration) {
+    const { registry, limits, index, by, version } = context;
     if (registration.soft === true && registration.group !== undefined)
       return refused('invalid_argument', "a soft agent can't join a group: its silence would keep the seat");
     if (registration.holdMs !== undefined && (registration.soft === true || registration.group !== undefined))
@@ -104,22 +104,22 @@ export const registerAgent = command({
       return refused('overloaded', 'capabilities, swarms and labels of agents fill the room they have');
     if (before !== undefined) {
       // The old generation's work can't be trusted any more.
-      loseAgent(machine, before.id, 'agent_replaced');
+      loseAgent(context, before.id, 'agent_replaced');
     } else if (registry.size >= limits.maxAgents) {
       const oldest = registry.oldestDown();
       if (oldest === undefined)
         return refused('overloaded', 'there are as many agents as this cluster keeps', { maxAgents: limits.maxAgents });
-      forgetAgent(machine, oldest);
+      forgetAgent(context, oldest);
     }
     // The entry's index serves as the generation, so it rises even if the agent had been forgotten.
     const agent = registry.register(registration, index, by);
-    emitAgent(machine, agent, 'up', before === undefined ? undefined : 'replaced');
+    emitAgent(context, agent, 'up', before === undefined ? undefined : 'replaced');
     if (before !== undefined && before.generation === resumes && (before.state === 'draining' || before.drainEndsTs !== undefined))
-      emitAgent(machine, registry.setState(agent.id, 'draining'), 'draining', undefined);
+      emitAgent(context, registry.setState(agent.id, 'draining'), 'draining', undefined);
     if (before?.rest !== undefined && before.generation === resumes) registry.setRest(agent.id, before.rest);
-    for (const group of new Set([before?.group, agent.group])) fillSeat(machine, group);
+    for (const group of new Set([before?.group, agent.group])) fillSeat(context, group);
     while (registry.text.all > maxText)
-      forgetAgent(machine, defined(registry.oldestDown(), 'without the agents that are down, the text fits'));
+      forgetAgent(context, defined(registry.oldestDown(), 'without the agents that are down, the text fits'));
     return accepted({ kind: 'agent', generation: agent.generation });
   },
 });

@@ -1,7 +1,7 @@
 import { command } from '../command.ts';
 import { whole } from '../field.ts';
 import { endReservation, reservationId } from '../lapses.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 
 /** Ends a reservation. A later one of the same pattern has another fence, so a late release can't end it. */
 export const releaseReservation = command({
@@ -16,10 +16,10 @@ export const releaseReservation = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { fence }) {
-    const reservation = machine.reservations.get(fence);
+  apply(context, { fence }) {
+    const reservation = context.reservations.get(fence);
     if (reservation === undefined) return refused('not_found', `there is no reservation ${reservationId(fence)}; it may have ended`);
-    endReservation(machine, reservation, 'released');
+    endReservation(context, reservation, 'released');
     return done;
   },
 });

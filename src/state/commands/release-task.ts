@@ -16,7 +16,7 @@ import { type Field, flag, oneOf, optional, since, text, where, whole } from '..
 import { heldTask, holding, isRefusal } from '../holding.ts';
 import { flawOfTags } from '../input-rules.ts';
 import { json, shape } from '../json-field.ts';
-import { type Machine, refused, taskAccepted, wrongState } from '../machine.ts';
+import { type ApplyContext, refused, taskAccepted, wrongState } from '../apply-context.ts';
 import { usageField } from '../work-fields.ts';
 
 const restField: Field<RestRequest> = json(
@@ -55,30 +55,30 @@ export const releaseTask = command({
   steps: 'usual',
   batch: { target: ({ task }) => task },
   check: ({ to, unsent }) => flawOfTags([to]) ?? (unsent === undefined ? undefined : 'only a node can say that a task was not sent'),
-  apply(machine, release) {
-    const task = heldTask(machine, release);
+  apply(context, release) {
+    const task = heldTask(context, release);
     if (isRefusal(task)) return task;
     // The agent has learned of the task in another way, and relies on its lease.
-    if (machine.version >= versionWith.begunTasksStay && release.unsent !== undefined && hasBegun(task)) return taskAccepted(task);
+    if (context.version >= versionWith.begunTasksStay && release.unsent !== undefined && hasBegun(task)) return taskAccepted(task);
     const only = task.extras?.to;
     if (only !== undefined && release.to !== undefined && agentNamedBy(release.to) !== only)
       return refused('invalid_argument', `task ${task.id} is for agent ${only} alone, so it can't be passed on; release it without to`);
     const isUntouched = release.begun === false;
-    if (isHeld(task.state)) recordUsage(machine, task, release.usage ?? (isUntouched || release.rest !== undefined ? {} : undefined), true);
-    const isCounted = machine.version >= versionWith.attemptsOnceBegun;
+    if (isHeld(task.state)) recordUsage(context, task, release.usage ?? (isUntouched || release.rest !== undefined ? {} : undefined), true);
+    const isCounted = context.version >= versionWith.attemptsOnceBegun;
     if (task.state === 'cancelling' && isCounted) {
-      endCancelling(machine, task, 'released');
+      endCancelling(context, task, 'released');
       return taskAccepted(task);
     }
     if (task.state !== 'assigned' && task.state !== 'running') return wrongState(task);
-    const giver = task.agent === undefined ? undefined : machine.registry.get(task.agent);
+    const giver = task.agent === undefined ? undefined : context.registry.get(task.agent);
     if (giver !== undefined && release.rest !== undefined) {
-      releaseToRest(machine, task, giver, release.rest, release.to);
+      releaseToRest(context, task, giver, release.rest, release.to);
       return taskAccepted(task);
     }
     // An agent that drains or rests gets no other task, so this can't repeat.
-    const isDraining = machine.version >= versionWith.freeReturns && giver?.state === 'draining';
-    const isResting = giver !== undefined && restAt(machine, giver, machine.ts) !== undefined;
+    const isDraining = context.version >= versionWith.freeReturns && giver?.state === 'draining';
+    const isResting = giver !== undefined && restAt(context, giver, context.ts) !== undefined;
     const isGivenUp = task.state === 'running' && !isUntouched;
     // A patient worker releases a task after each outage that has outlasted its patience.
     const isAfterOutage = giver?.holdMs !== undefined && isGivenUp && release.to === undefined;
@@ -86,17 +86,17 @@ export const releaseTask = command({
       isAfterOutage ||
       isDraining ||
       isResting ||
-      isOverBudget(machine, task, machine.ts) ||
+      isOverBudget(context, task, context.ts) ||
       (release.unsent === true && task.state === 'assigned');
     const charge = isFree ? 0 : isCounted && task.state === 'running' && !isUntouched ? releaseCharge : 1;
     const isSpared = task.releases + charge <= (isCounted ? maxReturns : maxReleases);
-    const needs = release.to === undefined ? (isGivenUp ? givenBack(task, machine.version) : {}) : passedOn(task, release.to);
+    const needs = release.to === undefined ? (isGivenUp ? givenBack(task, context.version) : {}) : passedOn(task, release.to);
     // It asks for work again at once, and would get the same task until that has no attempt left.
     const avoided =
-      machine.version >= versionWith.softGiverAvoided && giver?.soft === true && isGivenUp && release.to === undefined
-        ? { excluded: remembered(task.excluded, giver.id), exclusionEndsTs: machine.ts + handOverMs }
+      context.version >= versionWith.softGiverAvoided && giver?.soft === true && isGivenUp && release.to === undefined
+        ? { excluded: remembered(task.excluded, giver.id), exclusionEndsTs: context.ts + handOverMs }
         : {};
-    giveBack(machine, task, { isSpared, charge, ...needs, ...avoided }, 'released');
+    giveBack(context, task, { isSpared, charge, ...needs, ...avoided }, 'released');
     return taskAccepted(task);
   },
 });
@@ -105,17 +105,17 @@ export const releaseTask = command({
  * Costs the task nothing, up to `maxResets`. From the second rest in a row, the task loses its place in the queue:
  * if it causes the fault after all, it must not hold up the others.
  */
-function releaseToRest(machine: Machine, task: StoredTask, giver: Agent, request: RestRequest, to: string | undefined): void {
-  const { count } = beginRest(machine, giver, task.queue, request);
+function releaseToRest(context: ApplyContext, task: StoredTask, giver: Agent, request: RestRequest, to: string | undefined): void {
+  const { count } = beginRest(context, giver, task.queue, request);
   if (awaitsReset(request)) {
     const resets = (task.extras?.resets ?? 0) + 1;
-    machine.tasks.move(task, { extras: { ...task.extras, resets: resets > maxResets ? 0 : resets } });
+    context.tasks.move(task, { extras: { ...task.extras, resets: resets > maxResets ? 0 : resets } });
     if (resets > maxResets) {
-      failAttempt(machine, task, { error: `the task has waited for ${maxResets} usage limits: ${request.reason}`, retryable: true });
+      failAttempt(context, task, { error: `the task has waited for ${maxResets} usage limits: ${request.reason}`, retryable: true });
       return;
     }
   }
-  const needs = to === undefined ? givenBack(task, machine.version) : passedOn(task, to);
-  const notBeforeTs = count > 1 ? machine.ts : task.notBeforeTs;
-  giveBack(machine, task, { isSpared: true, charge: 0, notBeforeTs, ...needs }, 'released', request.reason);
+  const needs = to === undefined ? givenBack(task, context.version) : passedOn(task, to);
+  const notBeforeTs = count > 1 ? context.ts : task.notBeforeTs;
+  giveBack(context, task, { isSpared: true, charge: 0, notBeforeTs, ...needs }, 'released', request.reason);
 }

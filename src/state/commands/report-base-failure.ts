@@ -1,7 +1,7 @@
 import { failuresBeforePause, sourcePlaceOf } from '../../tasks/sources.ts';
 import { command } from '../command.ts';
 import { holding, isRefusal } from '../holding.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { writableTask } from '../saving.ts';
 import { commitField } from '../source-fields.ts';
 
@@ -21,16 +21,16 @@ export const reportBaseFailure = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { commit, ...held }) {
-    const task = writableTask(machine, held);
+  apply(context, { commit, ...held }) {
+    const task = writableTask(context, held);
     if (isRefusal(task)) return task;
-    const { source, owner, batch } = sourcePlaceOf(machine, task);
+    const { source, owner, batch } = sourcePlaceOf(context, task);
     const known = source?.failures ?? [];
     if (batch === undefined || source?.commit !== commit || known.length === failuresBeforePause || known.includes(owner.id)) return done;
     const failures = [...known, owner.id];
     // Without a row to hold back, a pause would only surprise the next retry.
     const holdsRows = failures.length === failuresBeforePause && batch.counts.waiting > 0;
-    machine.batches.put({ ...batch, source: { ...source, failures }, isPaused: batch.isPaused || holdsRows });
+    context.batches.put({ ...batch, source: { ...source, failures }, isPaused: batch.isPaused || holdsRows });
     return done;
   },
 });

@@ -1,7 +1,7 @@
 import { command } from '../command.ts';
 import { reportKinds } from '../copies.ts';
 import { oneOf, text, whole } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** Notes that a copy was saved or drilled, so that every node can tell Prometheus when that last happened. */
 export const reportCopy = command({

@@ -2,7 +2,7 @@ import { isHeld } from '../../tasks/task.ts';
 import { recordUsage } from '../../tasks/usage.ts';
 import { command } from '../command.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
-import { taskAccepted, wrongState } from '../machine.ts';
+import { taskAccepted, wrongState } from '../apply-context.ts';
 import { usageField } from '../work-fields.ts';
 
 /** The usage of an attempt so far. The leader logs it from the heartbeats of the task. */
@@ -18,11 +18,11 @@ export const reportUsage = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, report) {
-    const task = heldTask(machine, report);
+  apply(context, report) {
+    const task = heldTask(context, report);
     if (isRefusal(task)) return task;
     if (!isHeld(task.state)) return wrongState(task);
-    recordUsage(machine, task, report.usage, false);
+    recordUsage(context, task, report.usage, false);
     return taskAccepted(task);
   },
 });

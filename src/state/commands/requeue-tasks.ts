@@ -5,7 +5,7 @@ import { maxItems } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, list } from '../field.ts';
 import { holding } from '../holding.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { taskSteps } from '../steps.ts';
 
 const reason = 'undelivered';
@@ -27,13 +27,13 @@ export const requeueTasks = command({
   streamScope: 'never',
   steps: ({ tasks }) => taskSteps * tasks.length,
   check: 'none',
-  apply(machine, { tasks }) {
+  apply(context, { tasks }) {
     for (const { task: id, fence, wasSent } of tasks) {
-      const task = machine.tasks.record(id);
+      const task = context.tasks.record(id);
       if (task?.via === undefined || task.fence !== fence || !isHeld(task.state)) continue;
-      if (task.state === 'cancelling') endCancelling(machine, task, reason);
-      else if (wasSent) giveBack(machine, task, { isSpared: task.releases < maxReturns }, reason);
-      else become(machine, task, 'pending', { agent: undefined, attempt: task.attempt - 1 }, reason);
+      if (task.state === 'cancelling') endCancelling(context, task, reason);
+      else if (wasSent) giveBack(context, task, { isSpared: task.releases < maxReturns }, reason);
+      else become(context, task, 'pending', { agent: undefined, attempt: task.attempt - 1 }, reason);
     }
     return done;
   },

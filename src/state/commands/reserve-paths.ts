@@ -5,7 +5,7 @@ import { maxNoteLength, reservationBounds } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, name, optional, text, texts, where, whole } from '../field.ts';
 import { emitReservation, endReservation, expireReservations } from '../lapses.ts';
-import { done, refused, staleGeneration, unknownAgent } from '../machine.ts';
+import { done, refused, staleGeneration, unknownAgent } from '../apply-context.ts';
 import { isPattern, patternRule } from '../reservations.ts';
 import { isOfOldCluster } from '../successor.ts';
 
@@ -34,8 +34,8 @@ export const reservePaths = command({
   streamScope: 'never',
   steps: ({ paths }) => paths.reduce((steps, path) => steps + patternSteps(path), 0),
   check: 'none',
-  apply(machine, { agent, generation, paths, ttlMs, isShared, why }) {
-    const { registry, reservations, limits, index, ts } = machine;
+  apply(context, { agent, generation, paths, ttlMs, isShared, why }) {
+    const { registry, reservations, limits, index, ts } = context;
     const known = registry.get(agent);
     if (known === undefined) return unknownAgent(agent);
     if (known.generation !== generation) return staleGeneration(known);
@@ -47,17 +47,17 @@ export const reservePaths = command({
       return refused('overloaded', `an agent may have ${limits.maxOwnReservations} reservations; release some, or use wider patterns`);
     if (reservations.size + added > limits.maxReservations)
       return refused('overloaded', `the cluster keeps ${limits.maxReservations} reservations; retry when some have ended`);
-    expireReservations(machine);
+    expireReservations(context);
     for (const [k, path] of wanted.entries()) {
       if (reservations.conflictOf({ agent, path, isShared }) !== undefined) continue;
       const own = reservations.of(agent).get(path);
-      const isOutdated = machine.version >= versionWith.recoveredReservations && own !== undefined && isOfOldCluster(own.fence, index);
+      const isOutdated = context.version >= versionWith.recoveredReservations && own !== undefined && isOfOldCluster(own.fence, index);
       const kept = own?.isShared === isShared && !isOutdated ? own : undefined;
       // The fence of an exclusive reservation is higher than those of all that shared its files.
-      if (own !== undefined && kept === undefined) endReservation(machine, own, 'released');
+      if (own !== undefined && kept === undefined) endReservation(context, own, 'released');
       const reservation = { fence: kept?.fence ?? fenceOf(index, k), agent, path, isShared, why: why ?? own?.why, untilTs: ts + ttlMs };
       reservations.put(reservation);
-      emitReservation(machine, reservation, kept === undefined ? 'granted' : 'renewed');
+      emitReservation(context, reservation, kept === undefined ? 'granted' : 'renewed');
     }
     return done;
   },

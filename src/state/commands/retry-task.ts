@@ -17,7 +17,16 @@ import { landingRefusal } from '../admission.ts';
 import { cleanUpPending, undoneRefusal } from '../cleaning-up.ts';
 import { command } from '../command.ts';
 import { since, stepName, taskName } from '../field.ts';
-import { type CommandOutcome, lackOfRoom, type Machine, refused, taskAccepted, unknownQueue, unknownTask, wrongState } from '../machine.ts';
+import {
+  type CommandOutcome,
+  lackOfRoom,
+  type ApplyContext,
+  refused,
+  taskAccepted,
+  unknownQueue,
+  unknownTask,
+  wrongState,
+} from '../apply-context.ts';
 
 /**
  * Revives a dead, expired or cancelled task. It has all its attempts again, and its original time to the deadline.
@@ -40,31 +49,31 @@ export const retryTask = command({
   streamScope: 'submit',
   steps: 'usual',
   check: 'none',
-  apply(machine, { task: id, from }) {
-    const { tasks, index, ts } = machine;
+  apply(context, { task: id, from }) {
+    const { tasks, index, ts } = context;
     const task = tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'dead' && task.state !== 'expired' && task.state !== 'cancelled') return wrongState(task);
-    const forbidden = landingRefusal(machine, task);
+    const forbidden = landingRefusal(context, task);
     if (forbidden !== undefined) return forbidden;
-    const refusal = machine.version < versionWith.retryWithoutRoom ? lackOfRoom(machine, [[task]]) : obstacleOf(machine, task);
+    const refusal = context.version < versionWith.retryWithoutRoom ? lackOfRoom(context, [[task]]) : obstacleOf(context, task);
     if (refusal !== undefined) return refusal;
-    if (machine.version >= versionWith.instructions && hasLostInstructions(machine, task))
+    if (context.version >= versionWith.instructions && hasLostInstructions(context, task))
       return refused('wrong_state', `the prompt and the fields of ${id} were removed with its batch; submit the row again`);
     if (from !== undefined && stepNamed(logbookOf(task), from) === undefined) return unknownStep(id, from);
     const undone = undoneRefusal(task, from) ?? (owesCleanUp(task) ? cleanUpPending(task) : undefined);
     if (undone !== undefined) return undone;
-    const logbook = forgetForRetry(machine, task, from);
+    const logbook = forgetForRetry(context, task, from);
     const after = task.extras?.after?.filter((before) => tasks.predecessor(task, before) !== undefined);
     const kept = task.extras && {
       ...task.extras,
       after: after?.length === 0 ? undefined : after,
       // Otherwise nothing could save a task whose timeout is too short.
       attemptTimeoutMs:
-        task.extras.attemptTimeoutMs && Math.max(task.extras.attemptTimeoutMs, machine.queues.of(task).settings.task.attemptTimeoutMs ?? 0),
-      usage: machine.version < versionWith.history ? task.extras.usage : undefined,
+        task.extras.attemptTimeoutMs && Math.max(task.extras.attemptTimeoutMs, context.queues.of(task).settings.task.attemptTimeoutMs ?? 0),
+      usage: context.version < versionWith.history ? task.extras.usage : undefined,
       spent: undefined,
-      otherUsage: keepsWholeCost(machine, task) ? costOfRow(task) : undefined,
+      otherUsage: keepsWholeCost(context, task) ? costOfRow(task) : undefined,
       logbook,
       runners: undefined,
       attemptsBefore: task.extras.attemptsBefore && 0,
@@ -76,7 +85,7 @@ export const retryTask = command({
       stack: undefined,
       asked: task.extras.approval && { index, ts },
     };
-    const extras = machine.version < versionWith.forceByIndex ? kept : { ...kept, retriedIndex: index };
+    const extras = context.version < versionWith.forceByIndex ? kept : { ...kept, retriedIndex: index };
     const changes = {
       ...passedOn(task.with({ extras, signature: signatureWith(task, extras) }), undefined),
       attempt: 0,
@@ -90,9 +99,9 @@ export const retryTask = command({
       notBeforeTs: ts,
       deadlineTs: task.deadlineMs === undefined ? undefined : ts + task.deadlineMs,
     };
-    keepRetried(machine, task);
-    become(machine, task, isBlocked(machine, task.with({ extras })) ? 'blocked' : 'pending', changes, 'retried');
-    if (machine.version >= versionWith.questionsAskedAgain) askAgain(machine, task);
+    keepRetried(context, task);
+    become(context, task, isBlocked(context, task.with({ extras })) ? 'blocked' : 'pending', changes, 'retried');
+    if (context.version >= versionWith.questionsAskedAgain) askAgain(context, task);
     return taskAccepted(task);
   },
 });
@@ -101,11 +110,11 @@ export const unknownStep = (id: TaskId, step: string): CommandOutcome =>
   refused('not_found', `task ${id} has saved no step ${step}; quorate task steps lists them`);
 
 /** Returns the logbook with which the task runs again, and dismisses the children of the steps that it forgets. */
-export function forgetForRetry(machine: Machine, task: StoredTask, from: string | undefined): Logbook | undefined {
+export function forgetForRetry(context: ApplyContext, task: StoredTask, from: string | undefined): Logbook | undefined {
   // A race gets new runners.
   const logbook =
-    task.extras?.race === undefined ? task.extras?.logbook && logbookForRetry(task.extras.logbook, from, machine.version) : undefined;
-  dismiss(machine, task, logbookOf(task).children.slice(logbook?.children.length), 'step_forgotten');
+    task.extras?.race === undefined ? task.extras?.logbook && logbookForRetry(task.extras.logbook, from, context.version) : undefined;
+  dismiss(context, task, logbookOf(task).children.slice(logbook?.children.length), 'step_forgotten');
   return logbook;
 }
 
@@ -126,12 +135,12 @@ function logbookForRetry(logbook: Logbook, from: string | undefined, version: nu
  * Brings back the questions that a retried task had open when it was cancelled or expired. Other children keep their
  * end: they may have done half of their work, so the handler decides about them.
  */
-export function askAgain(machine: Machine, task: StoredTask): void {
-  const { tasks } = machine;
-  for (const child of presentChildren(machine, task, logbookOf(task).children)) {
+export function askAgain(context: ApplyContext, task: StoredTask): void {
+  const { tasks } = context;
+  for (const child of presentChildren(context, task, logbookOf(task).children)) {
     if (!child.requires.includes('person') || child.extras?.dismissal !== 'parent_ended') continue;
     if (child.state !== 'cancelled') tasks.move(child, { extras: { ...child.extras, dismissal: undefined } });
-    else if (retryTask.apply(machine, { op: 'RetryTask', task: child.id }).ok) {
+    else if (retryTask.apply(context, { op: 'RetryTask', task: child.id }).ok) {
       const ends = logbookOf(task).ends.filter(({ id }) => id !== child.id);
       tasks.move(task, { extras: { ...task.extras, logbook: amended(logbookOf(task), { ends }) } });
     }
@@ -142,7 +151,7 @@ export function askAgain(machine: Machine, task: StoredTask): void {
 const retriedEdges = 1.25;
 
 /** A full queue or cluster is none: what fills them may wait for this task. */
-function obstacleOf({ tasks, queues, limits, version }: Machine, task: StoredTask): CommandOutcome | undefined {
+function obstacleOf({ tasks, queues, limits, version }: ApplyContext, task: StoredTask): CommandOutcome | undefined {
   if (!queues.has(task.queue)) return unknownQueue(task.queue);
   // Its result would go nowhere, and a retry of all dead tasks would run it beside the new runners of its race.
   const race = raceOf({ tasks }, task);

@@ -2,7 +2,7 @@ import { command } from '../command.ts';
 import { name } from '../field.ts';
 import { endTickets, lockName } from '../locking.ts';
 import { ticketEnded } from '../locks.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** Releases a lock, or leaves its line. */
 export const returnTicket = command({
@@ -18,10 +18,10 @@ export const returnTicket = command({
   steps: 'usual',
   check: 'none',
   audited: ({ lock }) => ({ lock }),
-  apply(machine, { lock, ticket: id }) {
-    const ticket = machine.locks.ticketOf(lock, id);
+  apply(context, { lock, ticket: id }) {
+    const ticket = context.locks.ticketOf(lock, id);
     if (ticket === undefined) return { ok: false, failure: ticketEnded };
-    endTickets(machine, new Set([ticket]), 'released');
+    endTickets(context, new Set([ticket]), 'released');
     return done;
   },
 });

@@ -5,7 +5,7 @@ import { admit } from '../admission.ts';
 import { digestLength, maxNameLength, maxReviewLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list, name, oneOf, optional, taskName, text, whole } from '../field.ts';
-import { done, unknownTask } from '../machine.ts';
+import { done, unknownTask } from '../apply-context.ts';
 import { needsSteps } from '../steps.ts';
 import { taskFields } from '../work-fields.ts';
 
@@ -38,16 +38,16 @@ export const reviewChange = command({
   steps: () => needsSteps,
   check: 'none',
   submissions: ({ revisions }) => revisions,
-  apply(machine, { task: id, createdIndex, queue, commit, verdict, who, reason, author, revisions }) {
+  apply(context, { task: id, createdIndex, queue, commit, verdict, who, reason, author, revisions }) {
     // An erasure hides only earlier records, so a late review would outlast it.
-    if ((machine.history.erasures.get(id)?.index ?? 0) > createdIndex) return unknownTask(id);
-    const added = admit(machine, revisions);
+    if ((context.history.erasures.get(id)?.index ?? 0) > createdIndex) return unknownTask(id);
+    const added = admit(context, revisions);
     if ('ok' in added) return added;
     const isRepeat = added.length < revisions.length;
     if (isRepeat) return done;
-    if (author !== undefined) for (const task of added) machine.tasks.move(task, passedToAgent(task, author));
-    const review = { commit, verdict, who, token: machine.by, reason, revision: added[0]?.id };
-    keepRecord(machine, { id, createdIndex, queue }, { kind: 'review', ...review });
+    if (author !== undefined) for (const task of added) context.tasks.move(task, passedToAgent(task, author));
+    const review = { commit, verdict, who, token: context.by, reason, revision: added[0]?.id };
+    keepRecord(context, { id, createdIndex, queue }, { kind: 'review', ...review });
     return done;
   },
 });

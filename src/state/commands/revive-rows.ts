@@ -10,7 +10,7 @@ import { maxAfter, maxAfterInCommand, maxCellsLength } from '../bounds.ts';
 import { undoneRefusal } from '../cleaning-up.ts';
 import { command } from '../command.ts';
 import { list, oneOf, since, stepName, taskName, texts, whole } from '../field.ts';
-import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
+import { type CommandOutcome, done, type ApplyContext, refused } from '../apply-context.ts';
 import { type RowProgress, rowProgressField } from '../row-progress.ts';
 import { unknownBatch, withCells } from '../row-rules.ts';
 import { needsSteps, taskSteps } from '../steps.ts';
@@ -51,8 +51,8 @@ export const reviveRows = command({
   check: 'none',
   submissions: ({ rows }) => rows,
   audited: ({ rows }) => ({ taskIds: rows.map(({ task }) => task) }),
-  apply(machine, { batch: id, revivals, rows, progress = [], from, cells }) {
-    const batch = machine.batches.get(id);
+  apply(context, { batch: id, revivals, rows, progress = [], from, cells }) {
+    const batch = context.batches.get(id);
     if (batch === undefined) return unknownBatch(id);
     if (batch.revivals !== revivals) return refused('version_mismatch', `another request retries rows of batch ${id}`);
     const areCounted = failedStates.every((state) => rows.filter(({ was }) => was === state).length <= batch.counts[state]);
@@ -60,50 +60,53 @@ export const reviveRows = command({
       return refused('wrong_state', `these are no failed rows of batch ${id}`);
     const added =
       rows.map(({ task, was }, at) => undoneRefusal({ id: task, state: was, extras: progress[at] }, from)).find(Boolean) ??
-      obstacleOf(machine, progress, from) ??
+      obstacleOf(context, progress, from) ??
       readmit(
-        machine,
-        rows.map((row, at) => withCells({ ...row, ...renewed(machine, row) }, cells?.[at])),
+        context,
+        rows.map((row, at) => withCells({ ...row, ...renewed(context, row) }, cells?.[at])),
       );
     if ('ok' in added) return added;
     for (const [at, { was, createdIndex, endedTs }] of rows.entries()) {
       const task = defined(added[at], 'each row has its task');
-      machine.batches.onRevived(task, was);
-      keepRetried(machine, new StoredTask(task, { ...task.shared, createdIndex, endedTs }));
-      if (progress[at] !== undefined) resume(machine, task, progress[at], from);
+      context.batches.onRevived(task, was);
+      keepRetried(context, new StoredTask(task, { ...task.shared, createdIndex, endedTs }));
+      if (progress[at] !== undefined) resume(context, task, progress[at], from);
     }
     return done;
   },
 });
 
-function obstacleOf(machine: Machine, progress: readonly RowProgress[], from: string | undefined): CommandOutcome | undefined {
+function obstacleOf(context: ApplyContext, progress: readonly RowProgress[], from: string | undefined): CommandOutcome | undefined {
   let length = 0;
   for (const { logbook = emptyLogbook } of progress) {
     const count = logbook.steps.findIndex((step) => step.name === from);
     const { children, ends } = count < 0 ? logbook : rewound(logbook, count);
     const ended = new Set(ends.map(({ id }) => id));
     // The row would wait for this child forever.
-    const lost = children.find(({ id }) => !ended.has(id) && machine.tasks.get(id)?.extras?.parent === undefined);
+    const lost = children.find(({ id }) => !ended.has(id) && context.tasks.get(id)?.extras?.parent === undefined);
     if (lost !== undefined)
       return refused('unknown_task', `its child ${lost.id} has ended after it, and was removed; retry it from the step ${lost.spawn}`);
     length += logbook.length;
   }
-  return length === 0 || hasRoomForSteps(machine, length)
+  return length === 0 || hasRoomForSteps(context, length)
     ? undefined
     : refused('overloaded', 'the steps of unfinished tasks fill the room they have');
 }
 
 /** Gives a row its progress back, and the ends of the children that have outlived it. */
-function resume(machine: Machine, row: StoredTask, progress: RowProgress, from: string | undefined): void {
-  machine.tasks.move(row, { extras: { ...row.extras, ...progress } });
-  const logbook = forgetForRetry(machine, row, from && stepNamed(logbookOf(row), from)?.name);
-  machine.tasks.move(row, { extras: { ...row.extras, logbook } });
-  for (const child of presentChildren(machine, row, logbookOf(row).children)) if (isTerminal(child.state)) tellParent(machine, child);
-  askAgain(machine, row);
+function resume(context: ApplyContext, row: StoredTask, progress: RowProgress, from: string | undefined): void {
+  context.tasks.move(row, { extras: { ...row.extras, ...progress } });
+  const logbook = forgetForRetry(context, row, from && stepNamed(logbookOf(row), from)?.name);
+  context.tasks.move(row, { extras: { ...row.extras, logbook } });
+  for (const child of presentChildren(context, row, logbookOf(row).children)) if (isTerminal(child.state)) tellParent(context, child);
+  askAgain(context, row);
 }
 
 /** The task keeps its digest if that is remembered. As with `RetryTask`, a longer timeout of its queue counts. */
-function renewed({ tasks, queues }: Machine, { task, digest, queue = '', options }: Submission): Pick<Submission, 'digest' | 'options'> {
+function renewed(
+  { tasks, queues }: ApplyContext,
+  { task, digest, queue = '', options }: Submission,
+): Pick<Submission, 'digest' | 'options'> {
   const leastMs = queues.get(queue)?.settings.task.attemptTimeoutMs ?? 0;
   const attemptTimeoutMs = options?.attemptTimeoutMs && Math.max(options.attemptTimeoutMs, leastMs);
   return { digest: tasks.purged(task)?.digest ?? digest, options: { ...options, attemptTimeoutMs } };

@@ -1,6 +1,6 @@
 import { command } from '../command.ts';
 import { revokeTokens } from '../machine-rights.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** Ends all tokens of clients in one step, because an administrator can create them faster than they are revoked. */
 export const revokeAllTokens = command({
@@ -15,9 +15,9 @@ export const revokeAllTokens = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine) {
-    const ids = Array.from(machine.tokens.all(), ({ id }) => id);
-    revokeTokens(machine, ids);
+  apply(context) {
+    const ids = Array.from(context.tokens.all(), ({ id }) => id);
+    revokeTokens(context, ids);
     return done;
   },
 });

@@ -1,5 +1,5 @@
 import { command } from '../command.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 
 /** Ends all unused join tokens. An evicted liar may have made some, and no one else knows which. */
 export const revokeJoinTokens = command({

@@ -1,7 +1,7 @@
 import { command } from '../command.ts';
 import { name } from '../field.ts';
 import { revokeTokens } from '../machine-rights.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { tokensEndingWith } from '../tokens.ts';
 
 /**
@@ -20,9 +20,9 @@ export const revokeMachine = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(state, { machine }) {
-    revokeTokens(state, tokensEndingWith(machine, state.tokens.all()));
-    state.members.endTokens(({ madeOn }) => madeOn === machine);
+  apply(context, { machine }) {
+    revokeTokens(context, tokensEndingWith(machine, context.tokens.all()));
+    context.members.endTokens(({ madeOn }) => madeOn === machine);
     return done;
   },
 });

@@ -2,7 +2,7 @@ import { versionWith } from '../../core/state-rules.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
 import { revokeTokens } from '../machine-rights.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { isCommandTokenId } from '../tokens.ts';
 
 /** Ends a token, and those that workers have created with it for their commands. Its other tokens stay. */
@@ -18,11 +18,11 @@ export const revokeToken = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { token }) {
-    if (machine.tokens.get(token) === undefined) return refused('not_found', `there is no token ${token}`);
+  apply(context, { token }) {
+    if (context.tokens.get(token) === undefined) return refused('not_found', `there is no token ${token}`);
     const created =
-      machine.version < versionWith.commandTokensEnd ? [] : [...machine.tokens.all()].filter(({ creator }) => creator === token);
-    revokeTokens(machine, [token, ...created.map(({ id }) => id).filter(isCommandTokenId)]);
+      context.version < versionWith.commandTokensEnd ? [] : [...context.tokens.all()].filter(({ creator }) => creator === token);
+    revokeTokens(context, [token, ...created.map(({ id }) => id).filter(isCommandTokenId)]);
     return done;
   },
 });

@@ -5,7 +5,7 @@ import { become } from '../../tasks/transitions.ts';
 import { isBlocked } from '../../tasks/unblocking.ts';
 import { command } from '../command.ts';
 import { stepName, taskName } from '../field.ts';
-import { taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { taskAccepted, unknownTask, wrongState } from '../apply-context.ts';
 import { forgetForRetry, unknownStep } from './retry-task.ts';
 
 /**
@@ -24,17 +24,17 @@ export const rewindTask = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { task: id, from }) {
-    const task = machine.tasks.record(id);
+  apply(context, { task: id, from }) {
+    const task = context.tasks.record(id);
     if (task === undefined) return unknownTask(id);
     if (!isWaiting(task.state)) return wrongState(task);
     if (stepNamed(logbookOf(task), from) === undefined) return unknownStep(id, from);
-    const kept = forgetForRetry(machine, task, from);
+    const kept = forgetForRetry(context, task, from);
     const logbook = kept && amended(kept, { wait: undefined });
     const extras = { ...task.extras, logbook, attemptsBefore: task.attempt };
-    const wakes = task.state === 'blocked' && !isBlocked(machine, task.with({ extras }));
-    const rewound = task.with({ extras: wakes ? { ...extras, wokenTs: machine.ts } : extras });
-    become(machine, task, wakes ? 'pending' : task.state, passedOn(rewound, undefined), 'rewound', from);
+    const wakes = task.state === 'blocked' && !isBlocked(context, task.with({ extras }));
+    const rewound = task.with({ extras: wakes ? { ...extras, wokenTs: context.ts } : extras });
+    become(context, task, wakes ? 'pending' : task.state, passedOn(rewound, undefined), 'rewound', from);
     return taskAccepted(task);
   },
 });

@@ -15,16 +15,16 @@ export const saveCheckpoint = command({
   ...savingFacts,
   check: 'none',
   json: ({ value }) => ({ field: 'value', text: value }),
-  apply(machine, given) {
-    const task = writableTask(machine, given);
+  apply(context, given) {
+    const task = writableTask(context, given);
     if (isRefusal(task)) return task;
     const { value, fence, seq, stay, usage } = given;
     const before = logbookOf(task);
-    if (before.checkpoint?.fence === fence && before.checkpoint.seq > seq) return savingAccepted(machine, task, usage);
+    if (before.checkpoint?.fence === fence && before.checkpoint.seq > seq) return savingAccepted(context, task, usage);
     const logbook = amended(before, { checkpoint: { value, fence, seq, steps: before.steps.length, stay } });
-    const lack = lackInLogbook(machine, task, logbook, 'the checkpoint');
+    const lack = lackInLogbook(context, task, logbook, 'the checkpoint');
     if (lack !== undefined) return lack;
-    writeLogbook(machine, task, { logbook });
-    return savingAccepted(machine, task, usage);
+    writeLogbook(context, task, { logbook });
+    return savingAccepted(context, task, usage);
   },
 });

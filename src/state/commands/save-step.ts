@@ -1,6 +1,6 @@
 import { stepLimits } from '../../core/steps.ts';
 import { amended, type SavedStep, stepNamed } from '../../tasks/logbook.ts';
-import { emitStep } from '../../tasks/task-machine.ts';
+import { emitStep } from '../../tasks/task-apply-context.ts';
 import { logbookOf } from '../../tasks/task.ts';
 import { maxErrorLength } from '../bounds.ts';
 import { command } from '../command.ts';
@@ -36,23 +36,23 @@ export const saveStep = command({
   batch: { target: ({ task }) => task },
   check: 'none',
   json: ({ value }) => ({ field: 'value', text: value }),
-  apply(machine, given) {
-    const task = writableTask(machine, given);
+  apply(context, given) {
+    const task = writableTask(context, given);
     if (isRefusal(task)) return task;
     const { value, error, fence, usage, seen, note } = given;
     const logbook = logbookOf(task);
     const known = stepNamed(logbook, given.name);
     if (known !== undefined)
       return known.kind === 'run' && known.value === value && known.error === error
-        ? savingAccepted(machine, task, usage)
+        ? savingAccepted(context, task, usage)
         : stepConflict(known);
-    const startedTs = Math.max(machine.ts - given.ms, task.assignedTs ?? 0);
-    const step: SavedStep = { name: given.name, kind: 'run', value, error, fence, startedTs, endedTs: machine.ts, seen, note };
+    const startedTs = Math.max(context.ts - given.ms, task.assignedTs ?? 0);
+    const step: SavedStep = { name: given.name, kind: 'run', value, error, fence, startedTs, endedTs: context.ts, seen, note };
     const next = amended(logbook, { steps: [...logbook.steps, step], retries: logbook.retries.filter(({ name }) => name !== step.name) });
-    const lack = lackInLogbook(machine, task, next, `step ${step.name}`);
+    const lack = lackInLogbook(context, task, next, `step ${step.name}`);
     if (lack !== undefined) return lack;
-    writeLogbook(machine, task, afterProgress(task, next));
-    emitStep(machine, task);
-    return savingAccepted(machine, task, usage);
+    writeLogbook(context, task, afterProgress(task, next));
+    emitStep(context, task);
+    return savingAccepted(context, task, usage);
   },
 });

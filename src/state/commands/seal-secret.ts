@@ -3,7 +3,7 @@ import { commitOf } from '../../crypto/sealed-records.ts';
 import { keyLength, maxSealedLength, maxShareLength, maxShares } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list, name, text, texts, where, whole } from '../field.ts';
-import { accepted, refused } from '../machine.ts';
+import { accepted, refused } from '../apply-context.ts';
 import { isPlain } from '../secrets.ts';
 
 const shares = list(maxShares, { node: name<NodeId>(), generation: whole(1), sealed: text(0, maxShareLength) });

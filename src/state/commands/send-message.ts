@@ -2,7 +2,7 @@ import { type AgentId, agentId, isName } from '../../core/ids.ts';
 import { maxMessageLength, maxNameLength, maxRecipients, maxRuleSteps } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, oneOf, optional, taskName, text } from '../field.ts';
-import { done, type Machine, refused, unknownAgent } from '../machine.ts';
+import { done, type ApplyContext, refused, unknownAgent } from '../apply-context.ts';
 import { roomOf } from '../messages.ts';
 
 /**
@@ -31,9 +31,9 @@ export const sendMessage = command({
   streamScope: 'never',
   steps: ({ kind }) => (kind === 'swarm' ? swarmMessageSteps : 0),
   check: 'none',
-  apply(machine, { kind, to, from, text: said, task }) {
-    const { messages, registry, limits, index, ts, by, events } = machine;
-    const members = kind === 'swarm' ? registry.inSwarm(to) : registered(machine, to);
+  apply(context, { kind, to, from, text: said, task }) {
+    const { messages, registry, limits, index, ts, by, events } = context;
+    const members = kind === 'swarm' ? registry.inSwarm(to) : registered(context, to);
     if (members.size === 0) return kind === 'agent' ? unknownAgent(to) : refused('not_found', `no agent is in the swarm ${to}`);
     if (members.size > maxRecipients)
       return refused('too_large', `swarm ${to} has ${members.size} agents; the limit of a message is ${maxRecipients}: use a broadcast`);
@@ -58,5 +58,5 @@ export const sendMessage = command({
   },
 });
 
-const registered = ({ registry }: Machine, id: string): ReadonlySet<AgentId> =>
+const registered = ({ registry }: ApplyContext, id: string): ReadonlySet<AgentId> =>
   new Set(isName(id) && registry.get(agentId(id)) !== undefined ? [agentId(id)] : []);

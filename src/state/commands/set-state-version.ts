@@ -1,5 +1,5 @@
 import { versionWith } from '../../core/state-rules.ts';
-import { done, type Machine } from '../machine.ts';
+import { done, type ApplyContext } from '../apply-context.ts';
 import { fillSeat } from '../../tasks/seating.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
@@ -36,31 +36,31 @@ export const setStateVersion = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { version }) {
-    const { tasks } = machine;
-    const reaches = (first: number): boolean => machine.version < first && version >= first;
+  apply(context, { version }) {
+    const { tasks } = context;
+    const reaches = (first: number): boolean => context.version < first && version >= first;
     // In version 1, a node begins a task before its agent gets it. Later, only the node that an assignment names
     // delivers it, and these name none.
     const undelivered = reaches(versionWith.namedDeliverer) ? [...tasks.held()].filter(({ state }) => state === 'assigned') : [];
     for (const { id } of undelivered) {
       const task = tasks.record(id);
-      if (task !== undefined) become(machine, task, 'pending', { agent: undefined, attempt: task.attempt - 1 }, 'undelivered');
+      if (task !== undefined) become(context, task, 'pending', { agent: undefined, attempt: task.attempt - 1 }, 'undelivered');
     }
-    machine.raiseVersion(version);
-    if (reaches(versionWith.queues)) beginQueues({ ...machine, version });
+    context.raiseVersion(version);
+    if (reaches(versionWith.queues)) beginQueues({ ...context, version });
     // Their prefixes are spelled otherwise from here on.
-    if (reaches(versionWith.exactPathOverlap)) for (const reservation of machine.reservations.all()) machine.reservations.put(reservation);
-    if (reaches(versionWith.history)) machine.history.beginAt(machine.index);
-    if (reaches(versionWith.forgottenAgents)) beginForgettingAgents(machine);
+    if (reaches(versionWith.exactPathOverlap)) for (const reservation of context.reservations.all()) context.reservations.put(reservation);
+    if (reaches(versionWith.history)) context.history.beginAt(context.index);
+    if (reaches(versionWith.forgottenAgents)) beginForgettingAgents(context);
     return done;
   },
 });
 
 /** Gives each group its seat. The queue `default` keeps all dead tasks that there are, even if they are many. */
-function beginQueues(machine: Machine): void {
-  for (const group of [...machine.registry.groups()].toSorted()) fillSeat(machine, group);
-  const queue = machine.queues.of({ queue: defaultQueue });
+function beginQueues(context: ApplyContext): void {
+  for (const group of [...context.registry.groups()].toSorted()) fillSeat(context, group);
+  const queue = context.queues.of({ queue: defaultQueue });
   const { dead } = queue.settings;
-  if (machine.tasks.dead.size > dead.keep)
-    queue.settings = { ...queue.settings, dead: { ...dead, keep: Math.min(machine.tasks.dead.size, queueBounds.keep) } };
+  if (context.tasks.dead.size > dead.keep)
+    queue.settings = { ...queue.settings, dead: { ...dead, keep: Math.min(context.tasks.dead.size, queueBounds.keep) } };
 }

@@ -4,7 +4,7 @@ import { isTerminal, logbookOf } from '../../tasks/task.ts';
 import { wakeIfDue } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { stepName, taskName, text } from '../field.ts';
-import { refused, taskAccepted, unknownTask, wrongState } from '../machine.ts';
+import { refused, taskAccepted, unknownTask, wrongState } from '../apply-context.ts';
 import { lackInLogbook } from '../saving.ts';
 
 /** Puts a signal into the inbox of an unfinished task. It stays there until a wait takes it. */
@@ -22,8 +22,8 @@ export const signalTask = command({
   steps: 'usual',
   check: 'none',
   json: ({ value }) => ({ field: 'value', text: value }),
-  apply(machine, signal) {
-    const { tasks, ts } = machine;
+  apply(context, signal) {
+    const { tasks, ts } = context;
     const task = tasks.record(signal.task);
     if (task === undefined) return unknownTask(signal.task);
     if (isTerminal(task.state)) return wrongState(task);
@@ -34,14 +34,14 @@ export const signalTask = command({
     const staysUnread = (afterWait(logbook, ts) ?? logbook).inbox.length > before.inbox.length;
     if (
       staysUnread &&
-      (logbook.inbox.length > stepLimits.unreadSignals || lackInLogbook(machine, task, logbook, 'the signal') !== undefined)
+      (logbook.inbox.length > stepLimits.unreadSignals || lackInLogbook(context, task, logbook, 'the signal') !== undefined)
     )
       return refused(
         'overloaded',
         `task ${task.id} has no room for more unread signals: it has ${before.inbox.length} of at most ${stepLimits.unreadSignals}`,
       );
     tasks.move(task, { extras: { ...task.extras, logbook } });
-    wakeIfDue(machine, task);
+    wakeIfDue(context, task);
     return taskAccepted(task);
   },
 });

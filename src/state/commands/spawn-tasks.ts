@@ -2,14 +2,14 @@ import { stepLimits } from '../../core/steps.ts';
 import { withAncestors, linkTo } from '../../tasks/children.ts';
 import { amended, type SavedStep, stepNamed } from '../../tasks/logbook.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
-import { emitStep } from '../../tasks/task-machine.ts';
+import { emitStep } from '../../tasks/task-apply-context.ts';
 import { logbookOf, type ParentLink } from '../../tasks/task.ts';
 import { admit } from '../admission.ts';
 import { command } from '../command.ts';
 import { flag, list, stepName } from '../field.ts';
 import { type Holding, isRefusal } from '../holding.ts';
 import { flawOfTasks } from '../input-rules.ts';
-import { type CommandOutcome, type Machine, refused, wrongState } from '../machine.ts';
+import { type CommandOutcome, type ApplyContext, refused, wrongState } from '../apply-context.ts';
 import {
   afterProgress,
   lackInLogbook,
@@ -52,15 +52,15 @@ export const spawnTasks = command({
   number: 90,
   fields: { ...saving, name: stepName, detached: flag, tasks: list(stepLimits.childrenAtOnce, taskFields), seen: seenField },
   ...spawningFacts,
-  apply(machine, given) {
-    const parent = writableTask(machine, given);
+  apply(context, given) {
+    const parent = writableTask(context, given);
     if (isRefusal(parent)) return parent;
     const { name: spawn, fence, usage, tasks, seen } = given;
     const logbook = logbookOf(parent);
     const value = JSON.stringify(tasks.map(({ task }) => task));
     const known = stepNamed(logbook, spawn);
     if (known !== undefined)
-      return known.kind === 'spawn' && known.value === value ? savingAccepted(machine, parent, usage) : stepConflict(known);
+      return known.kind === 'spawn' && known.value === value ? savingAccepted(context, parent, usage) : stepConflict(known);
     if (parent.state === 'cancelling') return wrongState(parent);
     const step: SavedStep = {
       name: spawn,
@@ -68,27 +68,27 @@ export const spawnTasks = command({
       value,
       error: undefined,
       fence,
-      startedTs: machine.ts,
-      endedTs: machine.ts,
+      startedTs: context.ts,
+      endedTs: context.ts,
       seen,
     };
     const children = [...logbook.children, ...tasks.map(({ task: id }) => ({ id, spawn }))];
     const next = amended(logbook, { steps: [...logbook.steps, step], children });
-    const link = { ...linkTo(machine, parent), ...(given.detached && { level: 0, batch: undefined }) };
+    const link = { ...linkTo(context, parent), ...(given.detached && { level: 0, batch: undefined }) };
     const added =
-      excessOfFamily(machine, parent, link, tasks.length) ??
-      flawOfChildren(machine, parent, link, tasks) ??
-      excessOfTied(machine, tasks) ??
-      lackInLogbook(machine, parent, next, `step ${spawn}`) ??
+      excessOfFamily(context, parent, link, tasks.length) ??
+      flawOfChildren(context, parent, link, tasks) ??
+      excessOfTied(context, tasks) ??
+      lackInLogbook(context, parent, next, `step ${spawn}`) ??
       admit(
-        machine,
+        context,
         tasks.map((child) => inheriting(parent, child)),
-        { link, turnTs: given.detached ? machine.ts : parent.notBeforeTs },
+        { link, turnTs: given.detached ? context.ts : parent.notBeforeTs },
       );
     if ('ok' in added) return added;
-    writeLogbook(machine, parent, afterProgress(parent, next));
-    emitStep(machine, parent);
-    return savingAccepted(machine, parent, usage);
+    writeLogbook(context, parent, afterProgress(parent, next));
+    emitStep(context, parent);
+    return savingAccepted(context, parent, usage);
   },
 });
 
@@ -103,7 +103,7 @@ export function inheriting({ swarm, extras = {} }: StoredTask, child: Submission
 
 const traceIdIn = (traceparent: string | undefined): string | undefined => traceparent?.split('-')[1];
 
-function excessOfFamily({ tasks }: Machine, parent: StoredTask, { level }: ParentLink, count: number): CommandOutcome | undefined {
+function excessOfFamily({ tasks }: ApplyContext, parent: StoredTask, { level }: ParentLink, count: number): CommandOutcome | undefined {
   const { children, levels, family } = stepLimits;
   const payer = tasks.payerOf(parent);
   if (logbookOf(parent).children.length + count > children) return refused('too_large', `a task may have ${children} children`);
@@ -114,16 +114,16 @@ function excessOfFamily({ tasks }: Machine, parent: StoredTask, { level }: Paren
 }
 
 function flawOfChildren(
-  machine: Machine,
+  context: ApplyContext,
   parent: StoredTask,
   link: ParentLink,
   children: readonly Submission[],
 ): CommandOutcome | undefined {
   const ids = new Set<string>();
-  const ancestors = link.level === 0 ? [] : withAncestors(machine, parent);
+  const ancestors = link.level === 0 ? [] : withAncestors(context, parent);
   for (const { task: id, options: { budget, key, inOrder, after } = {} } of children) {
     const isTaken =
-      (machine.tasks.get(id) ?? machine.tasks.purged(id) ?? logbookOf(parent).children.find((child) => child.id === id)) !== undefined;
+      (context.tasks.get(id) ?? context.tasks.purged(id) ?? logbookOf(parent).children.find((child) => child.id === id)) !== undefined;
     if (isTaken || ids.has(id)) return refused('id_conflict', `a child needs a new id, and ${id} is taken; leave the id out`);
     ids.add(id);
     if (budget !== undefined && link.payer !== undefined)

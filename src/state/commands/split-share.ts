@@ -3,7 +3,7 @@ import { isSignedBy } from '../../crypto/signed-text.ts';
 import { signatureLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, text } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { haveSameHolders, splitText } from '../secrets.ts';
 import { sharedKey } from './seal-secret.ts';
 

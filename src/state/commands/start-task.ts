@@ -1,7 +1,7 @@
 import { become } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
-import { taskAccepted, wrongState } from '../machine.ts';
+import { taskAccepted, wrongState } from '../apply-context.ts';
 
 /** The holder has begun the task. Repeats are allowed. */
 export const startTask = command({
@@ -15,10 +15,10 @@ export const startTask = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, start) {
-    const task = heldTask(machine, start);
+  apply(context, start) {
+    const task = heldTask(context, start);
     if (isRefusal(task)) return task;
-    if (task.state === 'assigned') become(machine, task, 'running', {}, undefined);
+    if (task.state === 'assigned') become(context, task, 'running', {}, undefined);
     else if (task.state !== 'running') return wrongState(task);
     return taskAccepted(task);
   },

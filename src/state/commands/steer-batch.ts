@@ -1,6 +1,6 @@
 import { command } from '../command.ts';
 import { oneOf, taskName } from '../field.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { unknownBatch } from '../row-rules.ts';
 
 /** Pauses or resumes the starts of a batch's rows. `close` stops the submissions that are under way. */

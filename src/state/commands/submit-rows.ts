@@ -12,7 +12,7 @@ import { command } from '../command.ts';
 import { list, name, optional, since, text, texts, type ValuesOf, where, whole } from '../field.ts';
 import { flawOfTasks } from '../input-rules.ts';
 import { arrayOf, json, shape } from '../json-field.ts';
-import { type CommandOutcome, done, type Machine, refused } from '../machine.ts';
+import { type CommandOutcome, done, type ApplyContext, refused } from '../apply-context.ts';
 import { inputConflict, lackOfBatchRoom, unknownBatch, withCells } from '../row-rules.ts';
 import { dateField } from '../schedules.ts';
 import { needsSteps } from '../steps.ts';
@@ -83,21 +83,21 @@ export const submitRows = command({
   check: ({ tasks }) => flawOfTasks(tasks),
   submissions: (rows) => submissionsOf(rows, modelOf(rows)),
   audited: (rows) => ({ taskIds: submissionsOf(rows, modelOf(rows)).map(({ task }) => task) }),
-  apply(machine, given) {
-    const { batches, ts } = machine;
+  apply(context, given) {
+    const { batches, ts } = context;
     const { columns, formats, total, trialOf, startTs, closings, rows, reused: answers = [] } = given;
     const model = modelOf(given);
     const delayMs = startTs === undefined ? model.delayMs : Math.max(0, startTs - ts);
     const added =
-      obstacleOf(machine, given) ?? admit(machine, submissionsOf(given, { ...model, queue: queueOfRows(machine, model), delayMs }));
+      obstacleOf(context, given) ?? admit(context, submissionsOf(given, { ...model, queue: queueOfRows(context, model), delayMs }));
     if ('ok' in added) return added;
     for (const [k, { at, from, result, agreement }] of answers.entries()) {
       const row = defined(added[at], 'a reused row is new');
       const answeredBy = given.reusedModels?.[k] ?? '';
-      if (answeredBy !== '') noteModel(machine, row, answeredBy);
-      succeedByReuse(machine, row, from, result, agreement);
+      if (answeredBy !== '') noteModel(context, row, answeredBy);
+      succeedByReuse(context, row, from, result, agreement);
     }
-    purgeAfterEnds(machine, answers.length);
+    purgeAfterEnds(context, answers.length);
     const batch = batches.get(model.task);
     if (batch === undefined) return unknownBatch(model.task);
     const digest = rows.at(-1)?.digest ?? batch.input?.digest ?? '';
@@ -114,7 +114,7 @@ export const submitRows = command({
 });
 
 /** The rules are asked once for a batch. */
-export const queueOfRows = (tables: Pick<Machine, 'batches' | 'queues' | 'rules' | 'tasks'>, model: Submission): string =>
+export const queueOfRows = (tables: Pick<ApplyContext, 'batches' | 'queues' | 'rules' | 'tasks'>, model: Submission): string =>
   tables.batches.get(model.task)?.queue ?? model.queue ?? routeOf(tables, model).queue;
 
 /** How many copies of this task one command may have. */
@@ -128,12 +128,12 @@ function submissionsOf({ after, rows, cells }: Rows, model: Submission) {
   );
 }
 
-function obstacleOf(machine: Machine, given: Rows): CommandOutcome | undefined {
-  const { tasks, batches } = machine;
+function obstacleOf(context: ApplyContext, given: Rows): CommandOutcome | undefined {
+  const { tasks, batches } = context;
   const { total, closings, after, rows, reused = [] } = given;
   const model = modelOf(given);
   const batch = batches.get(model.task);
-  const conflict = batch === undefined ? lackOfBatchRoom(machine, 1) : inputConflict(batch, model.digest, total, closings);
+  const conflict = batch === undefined ? lackOfBatchRoom(context, 1) : inputConflict(batch, model.digest, total, closings);
   if (conflict !== undefined) return conflict;
   if (after !== (batch?.submitted ?? 0)) return refused('version_mismatch', `row ${after + 1} is not the next one of the batch`);
   const most = Math.min(maxRowsLike(model), total - after);

@@ -22,6 +22,6 @@ export const submitTask = command({
   submissions: (task) => [task],
   // Only the digest, because a node generates the id of a task that has none.
   essence: ({ digest }) => digest,
-  apply: (machine, submission) => defined(admitEach(machine, [submission])[0], 'each submission has an outcome'),
+  apply: (context, submission) => defined(admitEach(context, [submission])[0], 'each submission has an outcome'),
   applyRun: admitEach,
 });

@@ -3,7 +3,7 @@ import { admit } from '../admission.ts';
 import { command } from '../command.ts';
 import { list } from '../field.ts';
 import { flawOfTasks } from '../input-rules.ts';
-import { done } from '../machine.ts';
+import { done } from '../apply-context.ts';
 import { excessOfTied, stepsOfTied, subjectOfTied } from '../tied-tasks.ts';
 import { taskFields } from '../work-fields.ts';
 
@@ -23,8 +23,8 @@ export const submitTasks = command({
   submissions: ({ tasks }) => tasks,
   audited: ({ tasks }) => ({ taskIds: tasks.map(({ task }) => task) }),
   essence: ({ tasks }) => tasks.map(({ task, digest }) => [task, digest]),
-  apply(machine, { tasks }) {
-    const added = excessOfTied(machine, tasks) ?? admit(machine, tasks);
+  apply(context, { tasks }) {
+    const added = excessOfTied(context, tasks) ?? admit(context, tasks);
     return 'ok' in added ? added : done;
   },
 });

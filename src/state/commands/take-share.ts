@@ -6,7 +6,7 @@ import { isSignedBy } from '../../crypto/signed-text.ts';
 import { keyLength, maxNameLength, maxShareLength, maxShares, maxTakes, signatureLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, text, texts } from '../field.ts';
-import { done, refused } from '../machine.ts';
+import { done, refused } from '../apply-context.ts';
 import { haveSameHolders, type SealedSecret, type TakenShare, takenText } from '../secrets.ts';
 
 /**

@@ -5,7 +5,7 @@ import { fenceOf } from '../../tasks/task.ts';
 import { assign } from '../../tasks/transitions.ts';
 import { command } from '../command.ts';
 import { name, since, taskName, whole } from '../field.ts';
-import { refused, staleGeneration, taskAccepted, unknownAgent, unknownTask, wrongState } from '../machine.ts';
+import { refused, staleGeneration, taskAccepted, unknownAgent, unknownTask, wrongState } from '../apply-context.ts';
 
 /** An agent takes this very task, out of turn. All its gates must be open. */
 export const takeTask = command({
@@ -21,17 +21,17 @@ export const takeTask = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { task: id, agent: taker, generation, node }) {
-    const [task, agent] = [machine.tasks.record(id), machine.registry.get(taker)];
+  apply(context, { task: id, agent: taker, generation, node }) {
+    const [task, agent] = [context.tasks.record(id), context.registry.get(taker)];
     if (agent === undefined) return unknownAgent(taker);
     if (agent.generation !== generation) return staleGeneration(agent);
     if (task === undefined) return unknownTask(id);
     if (task.state !== 'pending') return wrongState(task);
-    if (!mayAssign(machine, task, agent, generation)) {
-      const gates = closedGates(machine, task, agent, machine.ts);
+    if (!mayAssign(context, task, agent, generation)) {
+      const gates = closedGates(context, task, agent, context.ts);
       return refused('wrong_state', `the task can't start at this agent; closed: ${gates.join(', ') || 'deadline'}`, { state: task.state });
     }
-    assign(machine, [task], agent, fenceOf(machine.index, 0), node);
+    assign(context, [task], agent, fenceOf(context.index, 0), node);
     return taskAccepted(task);
   },
 });

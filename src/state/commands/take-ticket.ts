@@ -3,7 +3,7 @@ import { command } from '../command.ts';
 import { flag, name, optional, since, text, whole } from '../field.ts';
 import { emitTicket, lineUp, lockName } from '../locking.ts';
 import type { Lock, Ticket } from '../locks.ts';
-import { accepted, type CommandOutcome, refused } from '../machine.ts';
+import { accepted, type CommandOutcome, refused } from '../apply-context.ts';
 
 const { minTtlMs, maxTtlMs, maxHoldMs, ownerLength, valueLength, tickets: maxLine } = lockBounds;
 
@@ -30,8 +30,8 @@ export const takeTicket = command({
   steps: 'usual',
   check: 'none',
   audited: ({ lock }) => ({ lock }),
-  apply(machine, { lock: wanted, ticket: id, slots, ttlMs, queues, owner, value, holdMs }) {
-    const { locks, limits, index, ts, by } = machine;
+  apply(context, { lock: wanted, ticket: id, slots, ttlMs, queues, owner, value, holdMs }) {
+    const { locks, limits, index, ts, by } = context;
     const lock = locks.get(wanted) ?? { name: wanted, slots, version: 0, tickets: [] };
     if (lock.slots !== slots) return otherSlots(lock, slots);
     const known = locks.ticketOf(wanted, id);
@@ -45,8 +45,8 @@ export const takeTicket = command({
     if (locks.tickets.size >= limits.maxTickets)
       return refused('overloaded', `all locks have ${limits.maxTickets} holders and waiters, which is the limit; retry later`);
     const ticket = { lock: wanted, id, number: index, ttlMs, owner, value, by, fence: undefined, sinceTs: ts, holdMs, ended: undefined };
-    emitTicket(machine, ticket, 'joined');
-    lineUp(machine, lock, [...lock.tickets, ticket]);
+    emitTicket(context, ticket, 'joined');
+    lineUp(context, lock, [...lock.tickets, ticket]);
     return standing(locks.tickets.get(index) ?? ticket);
   },
 });

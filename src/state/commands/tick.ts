@@ -2,7 +2,7 @@ import { assert } from '../../core/assert.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { dueForRemoval, nextForgotten } from '../../tasks/retention.ts';
 import { submitCleanUps } from '../cleaning-up.ts';
-import { done, type Machine } from '../machine.ts';
+import { done, type ApplyContext } from '../apply-context.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { timeoutTsOf } from '../../tasks/task.ts';
 import { become, cancel, end, purge, purgeExcess, wakeIfDue } from '../../tasks/transitions.ts';
@@ -34,27 +34,27 @@ export const tick = command({
   check: 'none',
   // The timeout of an attempt may open a breaker.
   unseats: (_tick, { tasks }) => tasks.earliestTimers(maxTimeoutsForeseen).map((task) => task.agent),
-  apply(machine) {
-    const { tasks, sessions, idempotency, secrets, tokens, limits, ts } = machine;
+  apply(context) {
+    const { tasks, sessions, idempotency, secrets, tokens, limits, ts } = context;
     for (let moved = 0; moved < limits.maxMovesPerTick; moved++) {
       const task = tasks.nextTimer(ts);
       if (task === undefined) break;
-      moveDue(machine, task);
-      moved += movesOfEnd(machine, task) - 1;
+      moveDue(context, task);
+      moved += movesOfEnd(context, task) - 1;
     }
-    passOnEnds(machine, limits.maxMovesPerTick);
-    beginRaces(machine);
-    submitCleanUps(machine);
-    if (machine.version >= versionWith.backlogForTicks) purgeExcess(machine, limits.maxMovesPerTick);
+    passOnEnds(context, limits.maxMovesPerTick);
+    beginRaces(context);
+    submitCleanUps(context);
+    if (context.version >= versionWith.backlogForTicks) purgeExcess(context, limits.maxMovesPerTick);
     let dropped = 0;
-    for (const task of dueForRemoval(machine, ts)) {
+    for (const task of dueForRemoval(context, ts)) {
       if (dropped++ === limits.maxMovesPerTick) break;
-      purge(machine, task);
+      purge(context, task);
     }
     for (let purged = 0; purged < limits.maxMovesPerTick; purged++) {
-      const next = nextForgotten(machine);
+      const next = nextForgotten(context);
       if (next === undefined || next.ts > ts) break;
-      purge(machine, next.task);
+      purge(context, next.task);
     }
     for (let forgotten = 0; forgotten < limits.maxMovesPerTick; forgotten++) {
       const forgottenTs = tasks.nextForgottenTs(limits.purgedIdsMs);
@@ -63,36 +63,36 @@ export const tick = command({
     }
     secrets.lockDue(ts);
     tokens.expire(ts);
-    expireReservations(machine);
-    expireMessages(machine);
-    expireAgents(machine);
-    machine.history.forgetErasures(ts - machine.history.keepMs);
-    expireBatches(machine);
+    expireReservations(context);
+    expireMessages(context);
+    expireAgents(context);
+    context.history.forgetErasures(ts - context.history.keepMs);
+    expireBatches(context);
     sessions.expire(ts, limits.maxMovesPerTick);
     idempotency.expire(ts, limits.maxMovesPerTick);
     return done;
   },
 });
 
-function moveDue(machine: Machine, task: StoredTask): void {
-  if (task.extras?.dismissal !== undefined) return cancel(machine, task, task.extras.dismissal);
+function moveDue(context: ApplyContext, task: StoredTask): void {
+  if (task.extras?.dismissal !== undefined) return cancel(context, task, task.extras.dismissal);
   switch (task.state) {
     case 'blocked':
-      if ((task.deadlineTs ?? Infinity) <= machine.ts) end(machine, task, 'expired', {}, 'deadline');
-      else wakeIfDue(machine, task);
+      if ((task.deadlineTs ?? Infinity) <= context.ts) end(context, task, 'expired', {}, 'deadline');
+      else wakeIfDue(context, task);
       break;
     case 'pending':
-      end(machine, task, 'expired', {}, 'deadline');
+      end(context, task, 'expired', {}, 'deadline');
       break;
     case 'retry_wait':
       // If the deadline has passed too, a retry would only be started to be cancelled.
-      if (task.deadlineTs !== undefined && task.deadlineTs <= machine.ts) end(machine, task, 'expired', {}, 'deadline');
-      else become(machine, task, 'pending', {}, 'retry_due');
+      if (task.deadlineTs !== undefined && task.deadlineTs <= context.ts) end(context, task, 'expired', {}, 'deadline');
+      else become(context, task, 'pending', {}, 'retry_due');
       break;
     case 'assigned':
     case 'running':
-      if (task.state === 'running' && timeoutTsOf(task) < (task.deadlineTs ?? Infinity)) timeOut(machine, task);
-      else become(machine, task, 'cancelling', { cancelReason: 'deadline' }, 'deadline');
+      if (task.state === 'running' && timeoutTsOf(task) < (task.deadlineTs ?? Infinity)) timeOut(context, task);
+      else become(context, task, 'cancelling', { cancelReason: 'deadline' }, 'deadline');
       break;
     case 'cancelling':
     case 'succeeded':

@@ -2,7 +2,7 @@ import { isReachableKey, maxKeyChanges, maxKeyLength, maxValueLength } from '../
 import { command } from '../command.ts';
 import { flag, list, optional, text, where, whole } from '../field.ts';
 import { ifHeld, lackOfLock, withLock } from '../locking.ts';
-import { accepted, lackOfKeyRoom, refused } from '../machine.ts';
+import { accepted, lackOfKeyRoom, refused } from '../apply-context.ts';
 
 const keysOf = (changes: readonly { readonly key: string }[]): readonly string[] => changes.map(({ key }) => key);
 
@@ -53,10 +53,10 @@ export const transactKeys = command({
     return badChange && `the change of ${badChange.key} ${changeRule}`;
   },
   audited: ({ changes }) => ({ keys: keysOf(changes.filter((change) => change.value !== undefined || change.delete)) }),
-  apply(machine, { changes, ifHeld: grant }) {
-    const lost = lackOfLock(machine, grant);
+  apply(context, { changes, ifHeld: grant }) {
+    const lost = lackOfLock(context, grant);
     if (lost !== undefined) return lost;
-    const { keys, index, ts, events } = machine;
+    const { keys, index, ts, events } = context;
     let [added, growth] = [0, 0];
     for (const { key, value, delete: isDeleted, ifVersion } of changes) {
       const before = keys.get(key);
@@ -67,7 +67,7 @@ export const transactKeys = command({
       added += Number(value !== undefined) - Number(before !== undefined);
       growth += (value === undefined ? 0 : key.length + value.length) - (before === undefined ? 0 : key.length + before.value.length);
     }
-    const lack = lackOfKeyRoom(machine, added, growth);
+    const lack = lackOfKeyRoom(context, added, growth);
     if (lack !== undefined) return lack;
     for (const { key, value, delete: isDeleted } of changes) {
       const before = keys.get(key);

@@ -10,7 +10,7 @@ import { command } from '../command.ts';
 import { oneOf, optional, stepName, whole } from '../field.ts';
 import { isRefusal } from '../holding.ts';
 import { arrayOf } from '../json-field.ts';
-import { refused, taskAccepted } from '../machine.ts';
+import { refused, taskAccepted } from '../apply-context.ts';
 import { afterProgress, lackInLogbook, saving, savingFacts, stepConflict, writableTask, writeLogbook } from '../saving.ts';
 
 /**
@@ -34,32 +34,32 @@ export const waitTask = command({
   batch: { target: ({ task }) => task },
   check: ({ kind, names, ms }) =>
     (kind === 'sleep' ? ms !== undefined : names.length > 0) ? undefined : 'a wait needs a time, or the name of a signal or of a spawn',
-  apply(machine, given) {
+  apply(context, given) {
     const { kind, names, fence, ms, usage } = given;
-    const found = machine.tasks.record(given.task);
+    const found = context.tasks.record(given.task);
     if (found !== undefined && hasBegunWait(logbookOf(found), given)) return taskAccepted(found);
-    const task = writableTask(machine, given);
+    const task = writableTask(context, given);
     if (isRefusal(task)) return task;
     const logbook = logbookOf(task);
     const known = stepNamed(logbook, given.name);
     if (known !== undefined) return stepConflict(known);
     const stray = kind === 'join' || kind === 'race' ? names.find((spawn) => stepNamed(logbook, spawn)?.kind !== 'spawn') : undefined;
     if (stray !== undefined) return refused('invalid_argument', `step ${given.name} joins ${stray}, and no spawn has that name`);
-    const wait = { name: given.name, kind, names, fence, startedTs: machine.ts, untilTs: ms === undefined ? undefined : machine.ts + ms };
+    const wait = { name: given.name, kind, names, fence, startedTs: context.ts, untilTs: ms === undefined ? undefined : context.ts + ms };
     const next = amended(logbook, { wait });
-    const lack = lackInLogbook(machine, task, next, `step ${wait.name}`);
+    const lack = lackInLogbook(context, task, next, `step ${wait.name}`);
     if (lack !== undefined) return lack;
-    recordUsage(machine, task, usage ?? {}, true);
+    recordUsage(context, task, usage ?? {}, true);
     if (task.state === 'cancelling') {
-      endCancelling(machine, task, 'released');
+      endCancelling(context, task, 'released');
       return taskAccepted(task);
     }
-    writeLogbook(machine, task, afterProgress(task, next));
+    writeLogbook(context, task, afterProgress(task, next));
     // Otherwise an agent whose tasks all wait for days could not close its breaker.
-    countSuccess(machine, task);
-    const needs = givenBack(task, machine.version);
-    become(machine, task, 'blocked', { ...needs, agent: undefined, attempt: task.attempt - 1, releases: 0 }, 'waiting', wait.name);
-    wakeIfDue(machine, task);
+    countSuccess(context, task);
+    const needs = givenBack(task, context.version);
+    become(context, task, 'blocked', { ...needs, agent: undefined, attempt: task.attempt - 1, releases: 0 }, 'waiting', wait.name);
+    wakeIfDue(context, task);
     return taskAccepted(task);
   },
 });

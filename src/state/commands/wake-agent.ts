@@ -2,7 +2,7 @@ import type { AgentId } from '../../core/ids.ts';
 import { forgetRests } from '../../tasks/resting.ts';
 import { command } from '../command.ts';
 import { name } from '../field.ts';
-import { done, unknownAgent } from '../machine.ts';
+import { done, unknownAgent } from '../apply-context.ts';
 
 /** Ends the rests of an agent and of its whole account at once, for example after a person has bought more usage. */
 export const wakeAgent = command({
@@ -17,10 +17,10 @@ export const wakeAgent = command({
   streamScope: 'never',
   steps: 'usual',
   check: 'none',
-  apply(machine, { agent: id }) {
-    const agent = machine.registry.get(id);
+  apply(context, { agent: id }) {
+    const agent = context.registry.get(id);
     if (agent === undefined) return unknownAgent(id);
-    forgetRests(machine, agent, Infinity);
+    forgetRests(context, agent, Infinity);
     return done;
   },
 });

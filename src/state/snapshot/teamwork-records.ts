@@ -1,9 +1,9 @@
-import type { Machine } from '../machine.ts';
+import type { ApplyContext } from '../apply-context.ts';
 import { asAgent, asText, RecordFields, type SnapshotRecord } from './snapshot-fields.ts';
 
 export const teamworkKinds = ['handlekey', 'message', 'mailbox', 'reservation'] as const;
 
-export type TeamworkTables = Pick<Machine, 'handles' | 'messages' | 'reservations'>;
+export type TeamworkTables = Pick<ApplyContext, 'handles' | 'messages' | 'reservations'>;
 
 /** The records of the handle key, messages and reservations as they are now. The tables may change meanwhile. */
 export function teamworkRecords(tables: TeamworkTables): Iterable<SnapshotRecord> {

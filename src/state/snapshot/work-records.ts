@@ -4,14 +4,14 @@ import { fillLevels, type Queue } from '../../tasks/queues.ts';
 import { excessOf, type Rule } from '../../tasks/rule.ts';
 import { Flaw, group } from '../field.ts';
 import { json } from '../json-field.ts';
-import type { Machine } from '../machine.ts';
+import type { ApplyContext } from '../apply-context.ts';
 import { type Schedule, scheduleFields } from '../schedules.ts';
 import { rulesShape, settingsField } from '../work-fields.ts';
 import { asAgent, asAmounts, asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 
 export const workKinds = ['queue', 'routes', 'seat', 'schedule'] as const;
 
-export type WorkTables = Pick<Machine, 'queues' | 'rules' | 'seats' | 'schedules'>;
+export type WorkTables = Pick<ApplyContext, 'queues' | 'rules' | 'seats' | 'schedules'>;
 
 const settings = json(Infinity, settingsField);
 const rulesField = json(Infinity, rulesShape);

@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import {
   budgetMs,
   budgetShare,
-  burnRate,
   defaultObjective,
   eventsThatFit,
   objectivePercent,
@@ -18,11 +17,6 @@ describe('the error budget', () => {
   it('says what an event costs, and how many fit', () => {
     expect(percentText(budgetShare(3000, 0.9999))).to.equal('1.16 %');
     expect([eventsThatFit(3000, 0.9999), eventsThatFit(3000, 0.99999), eventsThatFit(0, 0.9999)]).to.deep.equal([86, 8, null]);
-  });
-
-  it('burns at rate 1 when just the allowed share of the requests fails', () => {
-    expect(burnRate(1, 10_000, 0.9999)).to.be.closeTo(1, 1e-9);
-    expect(burnRate(0, 0, 0.9999)).to.equal(0);
   });
 
   it('reads percentages within their limits', () => {

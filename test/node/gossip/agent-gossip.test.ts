@@ -38,7 +38,7 @@ class Teller {
   nowMs = 0;
   readonly entries = new Map<string, GossipEntry>();
   readonly heard: SignOfLife[] = [];
-  readonly rows: number[] = [];
+  readonly adverts: number[] = [];
   readonly agents: AgentGossip;
   readonly self: NodeId;
   readonly left = new Set<NodeId>();
@@ -54,7 +54,7 @@ class Teller {
       nameOf: (node) => names.get(node),
       isMember: (node) => names.has(node) && !this.left.has(node),
       onBeat: (_agent, _generation, sign) => void this.heard.push(sign),
-      onRow: (row) => void this.rows.push(...row),
+      onAdvert: (advert) => void this.adverts.push(...advert),
       clock,
     });
   }
@@ -113,7 +113,7 @@ describe('node: which node may write about agents', () => {
 describe('node: gossip about agents', () => {
   const busy = { status: 'busy' as const, load: 3 };
 
-  it('keeps few made-up agents, and then still has room for real ones and rows', () => {
+  it('keeps few made-up agents, and then still has room for real ones and adverts', () => {
     const store = new Store(() => true, new Teller(n1).agents.hasRoom);
     const take = (key: string, counter: number) => {
       const dot = { node: n2, counter: 2 ** 32 + counter };
@@ -185,16 +185,16 @@ describe('node: gossip about agents', () => {
     ]);
   });
 
-  it('are rows too, of which others may pass on old ones: the newest is known by its own numbers', () => {
+  it('are adverts too, of which others may pass on old ones: the newest is known by its own numbers', () => {
     const [here, there] = [new Teller(n1), new Teller(n2)];
-    here.agents.tellRow(here.gossip, Uint8Array.of(1));
+    here.agents.tellAdvert(here.gossip, Uint8Array.of(1));
     there.takes(here, 'node:id-1');
-    here.agents.tellRow(here.gossip, Uint8Array.of(2));
+    here.agents.tellAdvert(here.gossip, Uint8Array.of(2));
     there.takes(here, 'node:id-1');
     here.takes(here, 'node:id-1');
 
-    expect(there.rows).to.deep.equal([1, 1, 2]);
-    expect(here.rows, 'its own').to.deep.equal([]);
+    expect(there.adverts).to.deep.equal([1, 1, 2]);
+    expect(here.adverts, 'its own').to.deep.equal([]);
   });
 
   it('is not believed of a registration that the log does not know', () => {

@@ -3,7 +3,7 @@ import { defined } from '../../../src/core/assert.ts';
 import type { NodeId } from '../../../src/core/ids.ts';
 import { emptyPart } from '../../../src/partition/heal/heal-report.ts';
 import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame } from '../../../src/wire/partition.ts';
-import { placesOf } from '../../../src/wire/rows.ts';
+import { placesOf } from '../../../src/wire/adverts.ts';
 import { groups } from '../../support/partition.ts';
 import { PartitionNetwork } from './network.ts';
 
@@ -70,9 +70,9 @@ describe('partition: a lying member @slow', () => {
     expect(network.relayed).to.deep.equal([]);
   });
 
-  it('makes no node of a large cluster gossip more rows by suspicions', () => {
+  it('makes no node of a large cluster gossip more adverts by suspicions', () => {
     const { network, leader, lie } = scene(65);
-    const rows = new Set<Uint8Array | undefined>();
+    const adverts = new Set<Uint8Array | undefined>();
     network.of(leader).tick();
 
     for (const node of network.ids.slice(2, 42)) {
@@ -80,9 +80,9 @@ describe('partition: a lying member @slow', () => {
       lie({ kind: 'probe', message: { type: 'Nack', nonce: 0, updates: [{ node, status: 'suspect', incarnation: 0, by: node }] } });
       network.nowMs += 20;
       network.of(leader).tick();
-      rows.add(network.published.get(leader));
+      adverts.add(network.published.get(leader));
     }
 
-    expect(rows.size).to.equal(1);
+    expect(adverts.size).to.equal(1);
   });
 });

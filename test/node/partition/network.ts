@@ -40,7 +40,7 @@ export class PartitionNetwork {
   dials = 0;
   framesSent = 0;
   readonly relayed: { readonly from: NodeId; readonly to: NodeId; readonly frame: Uint8Array }[] = [];
-  /** The rows that gossip would carry. */
+  /** The adverts that gossip would carry. */
   readonly published = new Map<NodeId, Uint8Array>();
   readonly resigned: NodeId[] = [];
   /** Nodes that found out that their files are older than what they have signed. */
@@ -93,7 +93,7 @@ export class PartitionNetwork {
           },
           dial: () => this.dials++,
           onRelayed: (from, frame) => this.relayed.push({ from, to: id, frame }),
-          publish: (row) => void this.published.set(id, row),
+          publish: (advert) => void this.published.set(id, advert),
           onUnheard: (isUnheard) => void (isUnheard ? this.unheard.add(id) : this.unheard.delete(id)),
           onStanding: (_standing, _sides, report) => void (report && this.reporters.push(id)),
           campaignSoon: () => this.hastened.push(id),

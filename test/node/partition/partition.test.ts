@@ -3,12 +3,12 @@ import type { NodeId } from '../../../src/core/ids.ts';
 import { groups, type Hears } from '../../support/partition.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { Relays } from '../../../src/node/partition/relays.ts';
-import { incarnationOf } from '../../../src/node/partition/rows.ts';
+import { incarnationOf } from '../../../src/node/partition/adverts.ts';
 import { maxIncarnation, type MemberUpdate } from '../../../src/detector/messages.ts';
 import { encodePartitionFrame, type Relayed } from '../../../src/wire/partition.ts';
 import { emptyPart } from '../../../src/partition/heal/heal-report.ts';
 import type { Summary } from '../../../src/partition/heal/summary.ts';
-import { placesOf } from '../../../src/wire/rows.ts';
+import { placesOf } from '../../../src/wire/adverts.ts';
 import { PartitionNetwork } from './network.ts';
 
 const everyone: Hears = () => true;
@@ -179,7 +179,7 @@ describe('node: partitions', () => {
     network.hears = groups('1,2,3/3,4,5');
     network.run(1500);
 
-    expect(network.of(n1).row(n5)?.row.heard).to.have.members([n3, n4, n5]);
+    expect(network.of(n1).advert(n5)?.advert.heard).to.have.members([n3, n4, n5]);
     expect(network.of(n1).view?.sides).to.deep.equal([network.ids]);
     expect(network.of(n1).standing).to.deep.equal({ state: 'majority', class: 'partial', degraded: true });
     expect(network.of(n1).detector.isReachedByOthers(n5)).to.equal(true);
@@ -289,7 +289,7 @@ describe('node: partitions', () => {
     }
     const [n1, n2] = idsOf(network);
 
-    expect(network.of(n2).row(n1)?.row.heard, 'its links are held').to.deep.equal([n1]);
+    expect(network.of(n2).advert(n1)?.advert.heard, 'its links are held').to.deep.equal([n1]);
     expect(network.of(n2).mayLead(n1)).to.equal(true);
   });
 
@@ -328,13 +328,13 @@ describe('node: partitions', () => {
       expect([...network.unheard]).to.deep.equal([]);
       network.run(10);
     }
-    expect(network.of(n3).row(n1)?.row.heard, 'its links are held').to.not.include(n3);
+    expect(network.of(n3).advert(n1)?.advert.heard, 'its links are held').to.not.include(n3);
     network.hears = (hearer, speaker) => hearer === speaker || speaker !== n3;
     network.run(1500);
     expect([...network.unheard]).to.deep.equal([n3]);
   });
 
-  it('tells rows in haste only while something changes, not for as long as a node is dead', () => {
+  it('tells adverts in haste only while something changes, not for as long as a node is dead', () => {
     const network = whole();
     const [, , , , n5] = idsOf(network);
     const framesIn = (ms: number): number => {
@@ -393,16 +393,16 @@ describe('node: partitions', () => {
     expect(network.states()).to.equal('healthy healthy healthy healthy healthy');
   });
 
-  it('believes the rows of a new start at once, though the clock was set back before it', () => {
+  it('believes the adverts of a new start at once, though the clock was set back before it', () => {
     const network = whole();
     const [n1, , , , n5] = idsOf(network);
-    const before = network.of(n1).row(n5)?.row.boot ?? 0;
+    const before = network.of(n1).advert(n5)?.advert.boot ?? 0;
     network.clockOffsetMs = -500_000;
 
     network.start(n5);
     network.run(300);
 
-    expect(network.of(n1).row(n5)?.row.boot).to.equal(before + 1);
+    expect(network.of(n1).advert(n5)?.advert.boot).to.equal(before + 1);
   });
 
   it('heals a shatter into five, one by one @slow', () => {
@@ -513,20 +513,20 @@ describe('node: partitions', () => {
     expect(network.relayed).to.have.length(1);
   });
 
-  it('believes no row that its node has not signed', () => {
+  it('believes no advert that its node has not signed', () => {
     const network = whole();
     const [n1, n2, n3] = idsOf(network);
-    const { row } = network.of(n1).row(n2) ?? raise();
-    const lie = { ...row, seq: row.seq + 1000, heard: [] };
+    const { advert } = network.of(n1).advert(n2) ?? raise();
+    const lie = { ...advert, seq: advert.seq + 1000, heard: [] };
     const before = network.of(n1).framesRefused;
 
-    network.of(n1).onFrame(n3, encodePartitionFrame(1, placesOf(network.ids), { kind: 'rows', rows: [lie] }));
+    network.of(n1).onFrame(n3, encodePartitionFrame(1, placesOf(network.ids), { kind: 'adverts', adverts: [lie] }));
 
-    expect(network.of(n1).row(n2)?.row.heard).to.have.length(5);
+    expect(network.of(n1).advert(n2)?.advert.heard).to.have.length(5);
     expect(network.of(n1).framesRefused).to.equal(before + 1);
   });
 
-  it('learns from its own row that its files were put back from a copy, and not after an ordinary start', () => {
+  it('learns from its own advert that its files were put back from a copy, and not after an ordinary start', () => {
     const network = whole();
     const [n1, n2, n3] = idsOf(network);
     network.boots.set(n1, 0);
@@ -555,7 +555,7 @@ describe('node: partitions', () => {
     expect(network.olderCopies).to.deep.equal([n1]);
   });
 
-  it('learns the same if the forgotten start with its number has signed only one row, and an equal one', () => {
+  it('learns the same if the forgotten start with its number has signed only one advert, and an equal one', () => {
     const network = whole();
     const [n1, , n3] = idsOf(network);
 
@@ -605,13 +605,13 @@ describe('node: partitions', () => {
     network.start(n1, 0);
     network.start(n2);
     network.run(3000);
-    const { row } = network.of(n3).row(n1) ?? raise();
+    const { advert } = network.of(n3).advert(n1) ?? raise();
 
     network.hears = () => true;
     meet(network, n1, n3);
     network.run(100);
 
-    expect(row.boot).to.equal(6);
+    expect(advert.boot).to.equal(6);
     expect(network.olderCopies).to.deep.equal([n1]);
   });
 
@@ -635,13 +635,13 @@ describe('node: partitions', () => {
     ['its number', 2],
     ['a higher number', 3],
   ] as const)
-    it(`learns the same if the row of a forgotten start with ${which} reaches a peer only after their link came up`, () => {
+    it(`learns the same if the advert of a forgotten start with ${which} reaches a peer only after their link came up`, () => {
       const network = whole();
       const [n1, n2, n3] = idsOf(network);
       network.boots.set(n1, forgottenBoot - 1);
       network.start(n1);
       network.run(1000);
-      const { row } = network.of(n2).row(n1) ?? raise();
+      const { advert } = network.of(n2).advert(n1) ?? raise();
       network.down.add(n1);
       network.run(10);
       network.hears = (a, b) => a === b || ([a, b].includes(n1) && [a, b].includes(n3));
@@ -650,7 +650,7 @@ describe('node: partitions', () => {
       meet(network, n1, n3);
       network.run(100);
 
-      network.of(n3).onFrame(n2, encodePartitionFrame(1, placesOf(network.ids), { kind: 'rows', rows: [row] }));
+      network.of(n3).onFrame(n2, encodePartitionFrame(1, placesOf(network.ids), { kind: 'adverts', adverts: [advert] }));
       network.run(4000);
 
       expect(new Set(network.olderCopies)).to.deep.equal(new Set([n1]));
@@ -676,24 +676,24 @@ describe('node: partitions', () => {
     say('dead', maxIncarnation);
     expect(state(), 'never signed').to.equal('up');
     say('alive', maxIncarnation);
-    say('dead', incarnationOf(network.of(reader).row(subject)?.row ?? raise()));
+    say('dead', incarnationOf(network.of(reader).advert(subject)?.advert ?? raise()));
     expect(state(), 'signed').to.equal('suspect');
     pass(1200);
     expect(state(), 'refuted').to.equal('up');
   });
 
-  it('takes rows of the gossip into the same matrix: the newest counts, and the first of a life says nothing of the present', () => {
+  it('takes adverts of the gossip into the same matrix: the newest counts, and the first of a life says nothing of the present', () => {
     const network = whole();
     const [n1, n2, , , n5] = idsOf(network);
     network.hears = (a, b) => a === b || (a !== n5 && b !== n5);
     network.run(2000);
     const reader = network.of(n1);
     const told = (): Uint8Array => network.published.get(n5) ?? Uint8Array.of();
-    expect(reader.freshRows).to.equal(4);
+    expect(reader.freshAdverts).to.equal(4);
 
     reader.onGossip(told());
-    expect(reader.freshRows, 'n5 goes on').to.equal(5);
-    const { seq } = reader.row(n5)?.row ?? { seq: 0 };
+    expect(reader.freshAdverts, 'n5 goes on').to.equal(5);
+    const { seq } = reader.advert(n5)?.advert ?? { seq: 0 };
     network.run(500);
     const forged = Uint8Array.from(told());
     forged[forged.length - 1] = 1 + (forged.at(-1) ?? 0);
@@ -701,15 +701,15 @@ describe('node: partitions', () => {
     reader.onGossip(forged);
     reader.onGossip(Uint8Array.of(1));
     expect(reader.framesRefused).to.equal(refused + 2);
-    expect(reader.row(n5)?.row.seq).to.equal(seq);
+    expect(reader.advert(n5)?.advert.seq).to.equal(seq);
 
     network.hears = () => false;
     network.start(n2);
     network.run(20);
     network.of(n2).onGossip(told());
-    expect(network.of(n2).row(n5)?.row.node).to.equal(n5);
+    expect(network.of(n2).advert(n5)?.advert.node).to.equal(n5);
     network.run(20);
-    expect(network.of(n2).row(n5)?.ageMs, 'of any age').to.be.greaterThan(1000);
+    expect(network.of(n2).advert(n5)?.ageMs, 'of any age').to.be.greaterThan(1000);
   });
 
   it('answers few of the summaries that a peer sends without end', () => {
@@ -746,7 +746,7 @@ describe('node: partitions', () => {
     network.run(2000);
     const message = { type: 'Mended', heal: 9, forMs: 10_000, part: emptyPart } as const;
     const frame = encodePartitionFrame(1, placesOf(network.ids), { kind: 'heal', message });
-    const leader = network.of(n1).row(n1)?.row.leader ?? n1;
+    const leader = network.of(n1).advert(n1)?.advert.leader ?? n1;
     const before = network.framesSent;
 
     for (let sent = 0; sent < 1000; sent++) network.of(leader).onFrame(leader === n2 ? n3 : n2, frame);

@@ -43,7 +43,7 @@ class Healer {
       summary: () => summaryAt(5),
       matchIndex: () => 5,
       voters: all,
-      rowsComplete: true,
+      advertsComplete: true,
       isHealing: () => false,
       isGossipMerged: () => true,
       pendingLeases: 0,
@@ -102,7 +102,7 @@ class Healer {
     return this.step(peer, { type: 'Summary', summary, isAnswer: true });
   }
 
-  /** Ticks once, and again after the time for which all rows must be complete. */
+  /** Ticks once, and again after the time for which all adverts must be complete. */
   settle() {
     this.tick();
     return this.tick(150);
@@ -326,7 +326,7 @@ describe('heal: a follower', () => {
 });
 
 describe('heal: the leader', () => {
-  it('reports once all rows have been complete for 150 ms, and sends the report to those that have finished', () => {
+  it('reports once all adverts have been complete for 150 ms, and sends the report to those that have finished', () => {
     const node = new Healer(n1).lose(n2);
     node.nowMs += 2000;
     node.with({ term: 2, unixMs: 7000 }).meet(n2);
@@ -356,11 +356,11 @@ describe('heal: the leader', () => {
     expect([settledIndex, node.heal.isIdle]).to.deep.equal([5, true]);
   });
 
-  it('counts the 150 ms from scratch after an incomplete row, and after a further loss', () => {
+  it('counts the 150 ms from scratch after an incomplete advert, and after a further loss', () => {
     const node = afterLossOf(n2, n1);
     node.tick();
-    expect(node.with({ rowsComplete: false }).tick(200).report).to.equal(undefined);
-    expect(node.with({ rowsComplete: true }).tick(10).report).to.equal(undefined);
+    expect(node.with({ advertsComplete: false }).tick(200).report).to.equal(undefined);
+    expect(node.with({ advertsComplete: true }).tick(10).report).to.equal(undefined);
     node.nowMs += 140;
 
     node.lose(n3).meet(n3);

@@ -168,7 +168,7 @@ export class HealNetwork {
       }),
       matchIndex: (voter) => this.log(voter).terms.length,
       voters: this.ids,
-      rowsComplete: this.ids.every((a) => this.ids.every((b) => this.#hears(a, b))),
+      advertsComplete: this.ids.every((a) => this.ids.every((b) => this.#hears(a, b))),
       isHealing: (peer) => this.heal(peer).isActive,
       isGossipMerged: (peer) => !this.unmerged.has(peer),
       pendingLeases: 0,

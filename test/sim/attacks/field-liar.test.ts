@@ -53,7 +53,7 @@ describe('simulator: the liar by fields', () => {
         `replica.ask.questions.question.${kind}`,
         `replica.reply.replies.reply.${kind}`,
       ]),
-      ...['rows', 'own', 'relay'].map((kind) => `watch.${kind}`),
+      ...['adverts', 'own', 'relay'].map((kind) => `watch.${kind}`),
       ...['Probe', 'Ack', 'ProbeRequest', 'Nack'].map((type) => `watch.probe.message.${type}`),
       ...['Echo', 'EchoReply', 'Summary', 'Mended', 'Settled'].map((type) => `watch.heal.message.${type}`),
       ...['batch.signed.updates', 'digest', 'need', 'delta'].map((type) => `gossip.${type}`),
@@ -106,7 +106,7 @@ describe('simulator: the liar by fields', () => {
     'replica.raft.messages.AppendEntries.entries.content.subject',
     'watch.relay.relayed.content.replica.unproven.epoch',
     'gossip.batch.signed.updates.content.said.report.load',
-    'gossip.delta.entries.siblings.content.row.score',
+    'gossip.delta.entries.siblings.content.advert.score',
   ]) {
     it(`changes one field inside the bytes, which the receiver reads: ${field}`, () => {
       const contentOf = (bytes: Uint8Array) => fieldsIn(bytes).filter(({ name }) => name.includes('.content.') && !name.endsWith('[]'));

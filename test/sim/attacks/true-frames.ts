@@ -21,7 +21,7 @@ import { encodeAgentWord, encodeBatchFrame, encodeGossip } from '../../../src/wi
 import { encodeGuarded } from '../../../src/wire/guarded.ts';
 import { encodeOutput } from '../../../src/wire/output.ts';
 import { encodePartitionFrame } from '../../../src/wire/partition.ts';
-import { encodeRow } from '../../../src/wire/rows.ts';
+import { encodeAdvert } from '../../../src/wire/adverts.ts';
 import type { Sender } from '../../../sim/attacks/protocols.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { simulatedHashes as hashes, voteKeysOf } from '../../../sim/world/vote-keys.ts';
@@ -40,7 +40,7 @@ export const macKey = new Uint8Array(32).fill(9);
 
 const dot = { node: n1, counter: counterOf(1, 5) };
 const word = encodeAgentWord({ said: { ageMs: 5, report: { status: 'busy', load: 2, latencyMs: 3, successRate: 0.5 } } });
-const row = defined(partitionFrames.find((frame) => frame.kind === 'rows')?.rows[0], 'a frame has a row');
+const advert = defined(partitionFrames.find((frame) => frame.kind === 'adverts')?.adverts[0], 'a frame has an advert');
 const written = { stamp: 1000, generation: 2, role: 'owner', value: word } as const;
 const update = { key: 'agent:a', counter: dot.counter, vector: [dot], ...written };
 const header = { origin: n1, epoch: 1, low: dot.counter - 1, high: dot.counter, stamp: 1000, count: 1 };
@@ -51,7 +51,7 @@ const gossip: Record<GossipMessage['type'], Uint8Array> = {
   delta: encodeGossip(7, {
     type: 'delta',
     ranges: [{ node: n1, after: dot.counter - 1, upTo: dot.counter }],
-    entries: [['node:n1', { vector: [dot, { ...dot, node: n2 }], siblings: [{ dot, ...written, value: encodeRow(places, row) }] }]],
+    entries: [['node:n1', { vector: [dot, { ...dot, node: n2 }], siblings: [{ dot, ...written, value: encodeAdvert(places, advert) }] }]],
     whole: 1,
     isPart: false,
   }),

@@ -34,7 +34,7 @@ export class AttackedCluster {
   async endureAll(attacker: Attacker): Promise<void> {
     attacker.isTwisting = true;
     for (const lie of [...lies, ...Object.values({ ...floods, ...realFloods })]) attacker.tell(lie);
-    await until('lies about gossip and rows', () => attacker.twisted >= 5 || undefined);
+    await until('lies about gossip and adverts', () => attacker.twisted >= 5 || undefined);
     attacker.isTwisting = false;
     await this.goOn();
   }

@@ -53,7 +53,7 @@ export class Attacker implements VotingLiar {
   leader: NodeId | undefined;
   /** Another attacker, whose lies this one doesn't believe. */
   accomplice: NodeId | undefined;
-  /** While set, it answers frames of gossip and rows with lies that it makes of them. */
+  /** While set, it answers frames of gossip and adverts with lies that it makes of them. */
   isTwisting = false;
   /** Number of these lies. */
   twisted = 0;
@@ -207,7 +207,7 @@ export class Attacker implements VotingLiar {
     const lies = isGossipFrame(bytes)
       ? this.#status.aboutGossip(members, bytes)
       : isPartitionFrame(bytes)
-        ? this.#status.aboutRows(members, bytes, false)
+        ? this.#status.aboutAdverts(members, bytes, false)
         : [];
     for (const lie of lies) this.send(lie);
     this.twisted += lies.length;

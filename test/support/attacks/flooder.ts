@@ -4,8 +4,8 @@ import { nodeId } from '../../../src/core/ids.ts';
 import { Attacker } from './attacker.ts';
 
 // A process that floods the other nodes in place of a member: `node flooder.js DIRECTORY NODE ACCOMPLICE ENDPOINT…`.
-// Its parent names the flood, or nothing to pause. Each flood begins with all lies, and has those about gossip and rows
-// in it.
+// Its parent names the flood, or nothing to pause. Each flood begins with all lies, and has those about gossip and
+// adverts in it.
 
 /** Bytes a second to each node: far more than an honest member sends, and little for a network. */
 const bytesPerSecond = 2_000_000;

@@ -1,7 +1,7 @@
 import { nodeId, taskId } from '../../../src/core/ids.ts';
 import { emptyPart, type HealReport } from '../../../src/partition/heal/heal-report.ts';
 import type { PartitionFrame } from '../../../src/wire/partition.ts';
-import { placesOf } from '../../../src/wire/rows.ts';
+import { placesOf } from '../../../src/wire/adverts.ts';
 
 // One frame of each kind of the watch over partitions.
 
@@ -52,7 +52,7 @@ const summary = {
   openVotes: 1,
   leases: [{ task: taskId('t'), fence: 5 }],
 };
-const row = {
+const advert = {
   node: n2,
   boot: 7,
   seq: 8,
@@ -67,8 +67,8 @@ const row = {
 };
 export const update = { node: n3, status: 'suspect' as const, incarnation: 4, by: n1 };
 export const frames: readonly PartitionFrame[] = [
-  { kind: 'rows', rows: [row, { ...row, node: n3, heard: [], leader: undefined }] },
-  { kind: 'own', members: places.members, row },
+  { kind: 'adverts', adverts: [advert, { ...advert, node: n3, heard: [], leader: undefined }] },
+  { kind: 'own', members: places.members, advert },
   { kind: 'probe', message: { type: 'Probe', nonce: 1, updates: [] } },
   { kind: 'probe', message: { type: 'ProbeRequest', nonce: 2, target: n3, updates: [update] } },
   { kind: 'probe', message: { type: 'Ack', nonce: 1, updates: [] } },

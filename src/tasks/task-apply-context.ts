@@ -11,7 +11,7 @@ import { logbookOf, type Task } from './task.ts';
  * The entry that is being applied, and the part of the state that task transitions use. A changed rule takes effect
  * from the state version that introduced it (`state/versions.ts`).
  */
-export interface TaskMachine extends GateTables {
+export interface TaskApplyContext extends GateTables {
   readonly limits: StateLimits;
   /** Index of the entry. */
   readonly index: LogIndex;
@@ -25,12 +25,18 @@ export interface TaskMachine extends GateTables {
   readonly kept: HistoryRecord[];
 }
 
-export function emitQueue({ events, index, ts }: TaskMachine, queue: string, change: QueueChange, task?: string, reason?: string): void {
+export function emitQueue(
+  { events, index, ts }: TaskApplyContext,
+  queue: string,
+  change: QueueChange,
+  task?: string,
+  reason?: string,
+): void {
   events.push({ kind: 'queue', index, ts, queue, change, task, ...(reason === undefined ? {} : { reason }) });
 }
 
 /** Tells watchers of the task's newest step. */
-export function emitStep({ events, index, ts }: TaskMachine, task: Task): void {
+export function emitStep({ events, index, ts }: TaskApplyContext, task: Task): void {
   const { name, kind: type, fence, startedTs, error } = defined(logbookOf(task).steps.at(-1), 'a step was just saved');
   events.push({ kind: 'step', index, ts, task: task.id, name, type, fence, startedTs, failed: error !== undefined });
 }

@@ -2,7 +2,7 @@ import type { LandingItem, ReadyItem } from '../../contract/landing.ts';
 import { BoundedMap } from '../../core/bounded-map.ts';
 import type { Repository } from '../git/repository.ts';
 import type { LandingLink } from './landing-link.ts';
-import { type ChangePresence, claimsIn, type NotedLanding, presenceIn } from './presence.ts';
+import { type ChangePresence, findCopies, type NotedLanding, presenceIn } from './presence.ts';
 import { ShownChanges } from './shown-change.ts';
 import type { LandingTarget } from './target.ts';
 
@@ -10,17 +10,17 @@ export const undoneText = (onto: string, commit: string): string =>
   `it landed as ${commit.slice(0, 12)}, and ${onto} has undone it since; to bring it back, revert that, or submit a new task`;
 
 /**
- * The approved commits that this process has found in a tip, for each landing. It saves a waiting landing the audit of
- * an unmoved target. The landing's checkpoint can't hold this, because any earlier holder may have written there.
+ * The approved commits that this process has found in a tip, for each landing. It saves a waiting landing a second look
+ * at an unmoved target. The landing's checkpoint can't hold this, because any earlier holder may have written there.
  */
 const findings = new BoundedMap<string, { readonly tip: string; readonly commits: Set<string> }>(64);
 
 /**
  * Compares the cluster's notes with the target. A note says that a change has landed, but a person may have reset the
- * branch since, a later change may have undone it, or the note's writer may have lied. The audit lands nothing again,
- * because a reset may be meant.
+ * branch since, a later change may have undone it, or the note's writer may have lied. The reconciler lands nothing
+ * again, because a reset may be meant.
  */
-export class TargetAudit {
+export class NoteReconciler {
   readonly #landing: string;
   readonly #repository: Repository;
   readonly #link: LandingLink;
@@ -64,8 +64,8 @@ export class TargetAudit {
     if (commit !== undefined && (await repository.resolve(base)) !== undefined)
       return await presenceIn(repository, { id, base, commit }, tip, noted);
     // Without its edits, only the target's history can tell.
-    const [claim = noted?.commit] = await claimsIn(repository, { id, base }, tip);
-    return claim !== undefined && (await repository.isAncestor(claim, tip)) ? { is: 'there', commit: claim } : undefined;
+    const [copy = noted?.commit] = await findCopies(repository, { id, base }, tip);
+    return copy !== undefined && (await repository.isAncestor(copy, tip)) ? { is: 'there', commit: copy } : undefined;
   }
 
   /** Returns whether the target has the change. */

@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { nodeId } from '../../src/core/ids.ts';
-import type { Row } from '../../src/partition/row.ts';
+import type { Advert } from '../../src/partition/advert.ts';
 import { gossipLimits } from '../../src/gossip/limits.ts';
-import { decodeRow, encodeRow, placesOf } from '../../src/wire/rows.ts';
+import { decodeAdvert, encodeAdvert, placesOf } from '../../src/wire/adverts.ts';
 
 const members = Array.from({ length: 1024 }, (_, i) => nodeId(`n${i}`));
 const places = placesOf(members);
-const row: Row = {
+const advert: Advert = {
   node: places.members[1000] ?? members[0] ?? nodeId('none'),
   boot: 2 ** 21 - 1,
   seq: Number.MAX_SAFE_INTEGER,
@@ -21,29 +21,29 @@ const row: Row = {
   signature: new Uint8Array(64).fill(9),
 };
 
-describe('wire: rows by themselves', () => {
+describe('wire: adverts by themselves', () => {
   it('come back as they were, and the largest is a value that the gossip takes', () => {
-    const bytes = encodeRow(places, row);
+    const bytes = encodeAdvert(places, advert);
 
-    expect(decodeRow(places, bytes)).to.deep.equal(row);
+    expect(decodeAdvert(places, bytes)).to.deep.equal(advert);
     expect(bytes.length).to.be.at.most(gossipLimits.valueBytes);
   });
 
-  it('are refused in a word: another list of members, not a row', () => {
-    const bytes = encodeRow(places, row);
+  it('are refused in a word: another list of members, not an advert', () => {
+    const bytes = encodeAdvert(places, advert);
 
-    expect(decodeRow(placesOf(members.slice(1)), bytes)).to.equal('members');
-    expect(decodeRow(places, bytes.subarray(0, 30))).to.equal('malformed');
-    expect(decodeRow(places, Uint8Array.of(0x91, 2))).to.equal('version');
+    expect(decodeAdvert(placesOf(members.slice(1)), bytes)).to.equal('members');
+    expect(decodeAdvert(places, bytes.subarray(0, 30))).to.equal('malformed');
+    expect(decodeAdvert(places, Uint8Array.of(0x91, 2))).to.equal('version');
   });
 
   it('never make the reader throw, whatever bytes come', () => {
-    const sample = encodeRow(places, row);
+    const sample = encodeAdvert(places, advert);
     fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(400), fc.nat(255)), { minLength: 1, maxLength: 4 }), (changes) => {
         const bytes = Uint8Array.from(sample);
         for (const [at, value] of changes) bytes[at % bytes.length] = value;
-        const read = decodeRow(places, bytes);
+        const read = decodeAdvert(places, bytes);
         if (typeof read !== 'string') expect(read.signature.length).to.be.at.most(64);
       }),
       { numRuns: 2000 },

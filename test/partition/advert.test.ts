@@ -1,11 +1,11 @@
 import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
-import { directPace, gossipPace, isSameList } from '../../src/partition/row.ts';
+import { directPace, gossipPace, isSameList } from '../../src/partition/advert.ts';
 import { nodes } from '../support/partition.ts';
 
 const [n1, n2, n3] = nodes(3) as [NodeId, NodeId, NodeId];
 
-describe('partition: rows', () => {
+describe('partition: adverts', () => {
   it('takes two lists for the same only with the same nodes in the same order', () => {
     const others = [[n1, n2], [n2, n1], [n1, n3], [n1], [n1, n2, n3]];
 

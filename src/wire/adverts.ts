@@ -1,14 +1,14 @@
 import { maxBoot } from '../gossip/dot.ts';
 import { copyBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
-import type { Row } from '../partition/row.ts';
+import type { Advert } from '../partition/advert.ts';
 import { pack, unpack } from './pack.ts';
 import { FieldReader } from './reader.ts';
 
-const rowVersion = 1;
-export const rowSignatureBytes = 64;
+const advertVersion = 1;
+export const advertSignatureBytes = 64;
 
-/** The members in an order that all nodes share. Rows refer to members by their position in it. */
+/** The members in an order that all nodes share. Adverts refer to members by their position in it. */
 export interface Places {
   readonly members: readonly NodeId[];
   /** A hash of the list. Frames of nodes with another list are dropped; the lists differ only for a moment. */
@@ -23,36 +23,37 @@ export function placesOf(members: readonly NodeId[]): Places {
   return { members: sorted, check };
 }
 
-/** The signed bytes of a row. The prefix keeps them distinct from everything else that a node signs. */
-export const signedRow = (clusterTag: number, places: Places, row: Omit<Row, 'signature'>): Uint8Array =>
-  pack(['quorate/row/v1', clusterTag, places.check, ...unsignedFields(row, places)]);
+/** The signed bytes of an advert. The prefix keeps them distinct from everything else that a node signs. */
+export const signedAdvert = (clusterTag: number, places: Places, advert: Omit<Advert, 'signature'>): Uint8Array =>
+  pack(['quorate/row/v1', clusterTag, places.check, ...unsignedFields(advert, places)]);
 
 /**
- * A single signed row, as the gossip carries it. With up to 1,024 members it is well below the limit of 512 bytes for a
- * value.
+ * A single signed advert, as the gossip carries it. With up to 1,024 members it is well below the limit of 512 bytes
+ * for a value.
  */
-export const encodeRow = (places: Places, row: Row): Uint8Array => pack([rowVersion, places.check, ...rowFields(row, places)]);
+export const encodeAdvert = (places: Places, advert: Advert): Uint8Array =>
+  pack([advertVersion, places.check, ...advertFields(advert, places)]);
 
-/** Decodes an untrusted row, or returns why it was rejected. The caller must verify the signature. */
-export function decodeRow(places: Places, bytes: Uint8Array): Row | 'malformed' | 'version' | 'members' {
+/** Decodes an untrusted advert, or returns why it was rejected. The caller must verify the signature. */
+export function decodeAdvert(places: Places, bytes: Uint8Array): Advert | 'malformed' | 'version' | 'members' {
   const r = new FieldReader(unpack(bytes));
   const version = r.int();
-  if (version !== rowVersion) return version === 0 ? 'malformed' : 'version';
+  if (version !== advertVersion) return version === 0 ? 'malformed' : 'version';
   if (r.int() !== places.check) return 'members';
-  const row = readRow(r, places);
-  return row !== undefined && r.ok ? row : 'malformed';
+  const advert = readAdvert(r, places);
+  return advert !== undefined && r.ok ? advert : 'malformed';
 }
 
-export const rowFields = (row: Row, places: Places): readonly unknown[] => [...unsignedFields(row, places), row.signature];
+export const advertFields = (advert: Advert, places: Places): readonly unknown[] => [...unsignedFields(advert, places), advert.signature];
 
 function unsignedFields(
-  { node, boot, seq, heard, term, leader, commitIndex, electable, healing, score }: Omit<Row, 'signature'>,
+  { node, boot, seq, heard, term, leader, commitIndex, electable, healing, score }: Omit<Advert, 'signature'>,
   { members }: Places,
 ): readonly unknown[] {
   const bits = new Uint8Array(Math.ceil(members.length / 8));
   let next = 0;
   for (const peer of heard) {
-    // Rows name the members in their order.
+    // Adverts name the members in their order.
     const place = members[next] === peer ? next : members.indexOf(peer);
     next = place + 1;
     if (place >= 0) bits[place >> 3] = (bits[place >> 3] ?? 0) | (1 << (place & 7));
@@ -61,7 +62,7 @@ function unsignedFields(
   return [members.indexOf(node), boot, seq, bits, term, led < 0 ? null : led, commitIndex, electable, healing, score];
 }
 
-export function readRow(r: FieldReader, { members }: Places): Row | undefined {
+export function readAdvert(r: FieldReader, { members }: Places): Advert | undefined {
   const node = members[r.int(0, members.length - 1)];
   const boot = r.int(0, maxBoot);
   const seq = r.int();
@@ -71,6 +72,6 @@ export function readRow(r: FieldReader, { members }: Places): Row | undefined {
   const leader = r.optional(() => members[r.int(0, members.length - 1)]);
   const commitIndex = r.int();
   const [electable, healing, score] = [r.boolean(), r.boolean(), r.int(0, 8)];
-  const signature = copyBytes(r.bytes(rowSignatureBytes));
+  const signature = copyBytes(r.bytes(advertSignatureBytes));
   return node && { node, boot, seq, heard, term, leader, commitIndex, electable, healing, score, signature };
 }

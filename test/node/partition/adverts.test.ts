@@ -1,20 +1,20 @@
 import { expect } from 'chai';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { type NodeId, nodeId } from '../../../src/core/ids.ts';
-import { Rows } from '../../../src/node/partition/rows.ts';
+import { Adverts } from '../../../src/node/partition/adverts.ts';
 
 const [n1, n2, n3] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];
 
 const own = { heard: [n1], term: 1, leader: undefined, commitIndex: 0, electable: false, healing: false, score: 0 };
 
-function started(self: NodeId, unixMs: number, boot = 5): Rows {
-  const rows = new Rows({ self, clusterTag: 7, boot, lastBoot: boot - 1, unixMs, keys: simulatedKeys(self) });
-  rows.setMembers([n1, n2, n3]);
-  return rows;
+function started(self: NodeId, unixMs: number, boot = 5): Adverts {
+  const adverts = new Adverts({ self, clusterTag: 7, boot, lastBoot: boot - 1, unixMs, keys: simulatedKeys(self) });
+  adverts.setMembers([n1, n2, n3]);
+  return adverts;
 }
 
-describe('the rows of a node', () => {
-  it('show a peer the start that it has forgotten, also if that row came through others and the members have changed', () => {
+describe('the adverts of a node', () => {
+  it('show a peer the start that it has forgotten, also if that advert came through others and the members have changed', () => {
     const witness = started(n2, 0);
     witness.take(started(n1, 1000).tell(own, 0), undefined, 0);
     witness.setMembers([n1, n2]);
@@ -24,7 +24,7 @@ describe('the rows of a node', () => {
     expect(witness.lastOf(n1).map((last) => copy.isForgotten(last))).to.deep.equal([true]);
   });
 
-  it('show a stale row from the gossip to its node while that is audible, and ever more rarely', () => {
+  it('show a stale advert from the gossip to its node while that is audible, and ever more rarely', () => {
     const witness = started(n2, 0);
     witness.take(started(n1, 1000).tell(own, 0), undefined, 0);
     const shown = (nowMs: number, isAudible = true): number => witness.takeDoubted(() => isAudible, nowMs).length;
@@ -41,6 +41,6 @@ describe('the rows of a node', () => {
 
     witness.take(started(n1, 2000, 6).tell(own, 0), undefined, 60_000);
 
-    expect(witness.lastOf(n1).map(({ row }) => row.boot)).to.deep.equal([7]);
+    expect(witness.lastOf(n1).map(({ advert }) => advert.boot)).to.deep.equal([7]);
   });
 });

@@ -7,15 +7,15 @@ import { withScratchWorktree, type Worktree } from '../git/worktree.ts';
 import { type CommandEnd, type CommandOwner, despitePauses, runFlagCommand, workspaceIn } from './flag-command.ts';
 import type { ChangeParts } from './options.ts';
 
-// A *trial* runs setup and check on a commit in a checkout of its own. The checkout has nothing but the commit's files,
-// so the outcome is the same as in a fresh clone.
+// Runs setup and check on a commit in a checkout of its own. The checkout has nothing but the commit's files, so the
+// outcome is the same as in a fresh clone.
 
-export interface TrialOutcome extends CommandEnd {
+export interface CheckOutcome extends CommandEnd {
   /** The command that has failed. Undefined if both have passed. */
   readonly failedAt?: 'setup' | 'check' | undefined;
 }
 
-export interface TrialSubject {
+export interface CheckSubject {
   readonly commit: string;
   /** The value of `$QUORATE_BASE`. */
   readonly base: string;
@@ -25,7 +25,7 @@ export interface TrialSubject {
   readonly upTo: 'setup' | 'check';
 }
 
-export function runTrial(parts: ChangeParts, owner: CommandOwner, subject: TrialSubject): Promise<TrialOutcome> {
+export function runFreshCheck(parts: ChangeParts, owner: CommandOwner, subject: CheckSubject): Promise<CheckOutcome> {
   return withScratchWorktree(parts.repository, subject.commit, async (worktree) => {
     const outcome = await runCommandsIn(worktree, parts, owner, subject);
     return { ...outcome, output: outcome.output.replaceAll(worktree.folder, () => subject.shownFolder) };
@@ -36,8 +36,8 @@ async function runCommandsIn(
   worktree: Worktree,
   parts: ChangeParts,
   owner: CommandOwner,
-  { commit, base, upTo }: TrialSubject,
-): Promise<TrialOutcome> {
+  { commit, base, upTo }: CheckSubject,
+): Promise<CheckOutcome> {
   const { setup, check } = parts.options;
   const workspace = workspaceIn(parts, worktree, base);
   const end = setup === undefined ? undefined : await runFlagCommand('setup', setup, owner, workspace, parts.options.checkTimeoutMs);
@@ -53,7 +53,7 @@ export async function runCheck(
   { options: { check, checkTimeoutMs }, repository }: ChangeParts,
   owner: CommandOwner,
   { workspace, files, commit }: { readonly workspace: Workspace; readonly files: WorktreeFiles; readonly commit: string },
-): Promise<TrialOutcome> {
+): Promise<CheckOutcome> {
   if (check === undefined) return { output: '' };
   const { failure, output, wasPaused } = await runFlagCommand('check', check, owner, workspace, checkTimeoutMs);
   // The filter leaves out the files that the check has added.
@@ -69,9 +69,9 @@ const portClash = /EADDRINUSE|address already in use/i;
 export async function undisturbed(
   { repository }: ChangeParts,
   owner: CommandOwner,
-  attempt: () => Promise<TrialOutcome>,
+  attempt: () => Promise<CheckOutcome>,
   firstMode: LockMode = 'shared',
-): Promise<TrialOutcome> {
+): Promise<CheckOutcome> {
   const folder = join(repository.recordsFolder, '.checks');
   for (let mode = firstMode; ; mode = 'alone') {
     const { value, hadCompany } = await withFolderLock(folder, mode, owner.ended, () => despitePauses(owner, attempt));
@@ -85,13 +85,13 @@ export function tryBase(
   parts: ChangeParts,
   owner: Pick<CommandOwner, 'host' | 'env' | 'ended'>,
   base: string,
-  upTo: TrialSubject['upTo'],
-): Promise<TrialOutcome> {
+  upTo: CheckSubject['upTo'],
+): Promise<CheckOutcome> {
   const silent = { ...owner, note: () => {}, context: { output: () => {} } };
   return undisturbed(
     parts,
     silent,
-    () => runTrial(parts, silent, { commit: base, base, shownFolder: parts.repository.root, upTo }),
+    () => runFreshCheck(parts, silent, { commit: base, base, shownFolder: parts.repository.root, upTo }),
     'alone',
   );
 }

@@ -4,7 +4,7 @@ import type { Agent } from '../registry/agent.ts';
 import type { Seat } from '../registry/seats.ts';
 import type { RuleTable } from '../tasks/routing.ts';
 import { type Run, sumOver, runText } from '../tasks/runs.ts';
-import type { TaskMachine } from '../tasks/task-machine.ts';
+import type { TaskApplyContext } from '../tasks/task-apply-context.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
 import { needsLength, type Task } from '../tasks/task.ts';
 import type { Copies } from './copies.ts';
@@ -24,7 +24,7 @@ import type { Sessions } from './sessions.ts';
 import type { Tokens } from './tokens.ts';
 
 /** The state and the entry that is being applied: everything that a command may use. */
-export interface Machine extends TaskMachine {
+export interface ApplyContext extends TaskApplyContext {
   /** The version never falls. */
   raiseVersion(version: number): void;
   readonly rules: RuleTable;
@@ -58,11 +58,11 @@ export const refused = (code: FailureCode, detail: string, data?: Failure['data'
 
 export const done: CommandOutcome = accepted({ kind: 'none' });
 
-export function emitAgent(machine: Machine, agent: Agent, state: Agent['state'] | 'gone', reason: string | undefined): void {
-  machine.events.push({
+export function emitAgent(context: ApplyContext, agent: Agent, state: Agent['state'] | 'gone', reason: string | undefined): void {
+  context.events.push({
     kind: 'agent',
-    index: machine.index,
-    ts: machine.ts,
+    index: context.index,
+    ts: context.ts,
     agent: agent.id,
     generation: agent.generation,
     state,
@@ -95,27 +95,27 @@ export const taskAccepted = (task: StoredTask): CommandOutcome =>
   accepted({ kind: 'task', task: task.id, state: task.state, created: false });
 
 /** Reason why there is no room for more unfinished tasks. */
-export function lackOfRoom(machine: Machine, added: readonly Run[]): CommandOutcome | undefined {
-  const { tasks, limits, version } = machine;
+export function lackOfRoom(context: ApplyContext, added: readonly Run[]): CommandOutcome | undefined {
+  const { tasks, limits, version } = context;
   if (added.reduce((live, run) => live + run.length, tasks.live) > limits.maxTasks)
     return refused('overloaded', 'there are as many tasks as this cluster keeps', { maxTasks: limits.maxTasks });
   const length = added.reduce((sum, run) => sum + runText(run) + (version < versionWith.allTextCounted ? 0 : sumOver(run, needsLength)), 0);
-  return hasRoomFor(machine, length) ? undefined : refused('overloaded', 'payloads fill the room they have');
+  return hasRoomFor(context, length) ? undefined : refused('overloaded', 'payloads fill the room they have');
 }
 
 /** Whether unfinished tasks may have so much more text. */
-export const hasRoomFor = ({ tasks, limits, version }: Machine, length: number): boolean =>
+export const hasRoomFor = ({ tasks, limits, version }: ApplyContext, length: number): boolean =>
   tasks.liveText + (version < versionWith.allTextCounted ? 0 : tasks.liveOtherText) + length <= limits.maxTaskText;
 
 /**
  * Whether a task may end with so much text. One that an unfinished task names can't be removed to make room. It may use
  * more room than submissions, so that the graphs of a full cluster go on.
  */
-export const mayEndWith = (machine: Machine, task: Task, length: number): boolean =>
-  !machine.tasks.graph.isNamed(task) || hasRoomFor(machine, length - machine.limits.maxTerminalText);
+export const mayEndWith = (context: ApplyContext, task: Task, length: number): boolean =>
+  !context.tasks.graph.isNamed(task) || hasRoomFor(context, length - context.limits.maxTerminalText);
 
 /** Reason why there is no room for this many more keys, or for so much more text in keys and values. */
-export function lackOfKeyRoom({ keys, limits }: Machine, added: number, growth: number): CommandOutcome | undefined {
+export function lackOfKeyRoom({ keys, limits }: ApplyContext, added: number, growth: number): CommandOutcome | undefined {
   if (added > 0 && keys.size + added > limits.maxKeys)
     return refused('overloaded', 'there are as many keys as this cluster keeps', { maxKeys: limits.maxKeys });
   return growth > 0 && keys.text + growth > limits.maxKeyText
