@@ -3,14 +3,14 @@ import type { Surroundings } from '../src/client/surroundings.ts';
 import { defined } from '../src/core/assert.ts';
 import { cellsFrom } from '../src/core/cell.ts';
 import type { NodeService } from '../src/node/service.ts';
-import { HttpDoor } from './clients/http-door.ts';
-import { Lines, type LinesParts } from './clients/lines.ts';
+import { HttpApi } from './clients/http-api.ts';
+import { ClientNetwork, type ClientNetworkParts } from './clients/client-network.ts';
 import { assertMicrotasksRun } from './clients/microtasks.ts';
 import { urlOf } from './clients/people.ts';
 import { cancellable } from './clients/surroundings.ts';
 import type { Plan } from './plan/plan.ts';
 import { hold } from './violation.ts';
-import { schedule } from './world/steps.ts';
+import { schedule } from './world/faults.ts';
 import { streams } from './world/streams.ts';
 import { World, type WorldOptions } from './world/world.ts';
 import { CellClients } from './clients/cell-clients.ts';
@@ -30,32 +30,32 @@ export class Cells {
   readonly first: World;
   readonly #worlds: readonly World[];
   readonly #plan: Plan;
-  readonly #lines: readonly Lines[];
+  readonly #networks: readonly ClientNetwork[];
   readonly #clients: CellClients;
 
   constructor(options: WorldOptions, of: number) {
     assertMicrotasksRun();
     const { plan, seed, earlier } = options;
     this.#plan = plan;
-    this.first = new World({ ...options, hasGuests: true, plan: { ...plan, cell: { number: 0, of } } });
+    this.first = new World({ ...options, hasUserClients: true, plan: { ...plan, cell: { number: 0, of } } });
     const { queue } = this.first;
     const others = cellsFrom(0, of)
       .slice(1)
       .map(
         (number) =>
-          new World({ seed: seed + number * 1_000_003, queue, earlier, hasGuests: true, plan: { ...plan, cell: { number, of } } }),
+          new World({ seed: seed + number * 1_000_003, queue, earlier, hasUserClients: true, plan: { ...plan, cell: { number, of } } }),
       );
     this.first.neighbours = others;
     this.#worlds = [this.first, ...others];
     const random = this.first.stream(streams.cells);
-    this.#lines = this.#worlds.map((world) => new Lines({ queue, random, doorOf: this.#doorsOf(world) }));
+    this.#networks = this.#worlds.map((world) => new ClientNetwork({ queue, random, apiOf: this.#nodeApisOf(world) }));
     let ids = 0;
     const after = (ms: number, job: () => void): void => queue.after(Math.ceil(ms * 1000), job);
     const surroundings: Surroundings = {
       after: (ms, job) => cancellable(job, (later) => after(ms, later)),
       defer: (job) => after(0, job),
-      connect: (url) => this.#linesTo(url).connect(new URL(url)),
-      fetch: (url, init) => this.#linesTo(url).fetch(new URL(url), init),
+      connect: (url) => this.#networkTo(url).connect(new URL(url)),
+      fetch: (url, init) => this.#networkTo(url).fetch(new URL(url), init),
       now: () => queue.nowUs / 1000,
       id: () => `id${++ids}`,
       random: () => random.below(1000) / 1000,
@@ -95,32 +95,32 @@ export class Cells {
     return this.#worlds.map((world, cell) => world.indices.map((node) => urlOf(node, cell)));
   }
 
-  #linesTo(url: string): Lines {
-    return defined(this.#lines[Number(new URL(url).port) - Number(new URL(urlOf(0)).port)], 'each cell has a port');
+  #networkTo(url: string): ClientNetwork {
+    return defined(this.#networks[Number(new URL(url).port) - Number(new URL(urlOf(0)).port)], 'each cell has a port');
   }
 
-  #doorsOf(world: World): LinesParts['doorOf'] {
-    const doors = new WeakMap<NodeService, HttpDoor>();
+  #nodeApisOf(world: World): ClientNetworkParts['apiOf'] {
+    const apis = new WeakMap<NodeService, HttpApi>();
     return (node) => {
-      const { door, isRewritten } = world.machine(node);
-      if (door === undefined || isRewritten) return undefined;
-      const { service, timers } = door;
-      const http = doors.get(service) ?? this.#open(service, timers);
-      doors.set(service, http);
+      const { api, isRewritten } = world.machine(node);
+      if (api === undefined || isRewritten) return undefined;
+      const { service, timers } = api;
+      const http = apis.get(service) ?? this.#open(service, timers);
+      apis.set(service, http);
       return { service, timers, http };
     };
   }
 
-  #open(service: NodeService, timers: Pick<Surroundings, 'after' | 'defer'>): HttpDoor {
+  #open(service: NodeService, timers: Pick<Surroundings, 'after' | 'defer'>): HttpApi {
     const book = defined(service.cells, 'the genesis names the cell');
     book.know(this.#endpoints().map((urls) => ({ clusterId: 'simulated', voters: urls.map((http) => ({ nodeId: '', http })) })));
     // A process that has ended or is paused neither sends nor hears.
     const inProcess = (): Promise<void> => new Promise((resolve) => timers.defer(resolve));
     const fetch: Surroundings['fetch'] = (url, init) => {
-      const answer = inProcess().then(() => this.#linesTo(url).fetch(new URL(url), init));
+      const answer = inProcess().then(() => this.#networkTo(url).fetch(new URL(url), init));
       return answer.then(inProcess, inProcess).then(() => answer);
     };
     const ports = { ...timers, fetch, now: () => this.first.queue.nowUs / 1000 };
-    return new HttpDoor(service, [], (routes) => acrossCells(service, book, routes, { ports }));
+    return new HttpApi(service, [], (routes) => acrossCells(service, book, routes, { ports }));
   }
 }

@@ -2,12 +2,12 @@ import { InvariantError } from '../src/core/assert.ts';
 import type { NodeId } from '../src/core/ids.ts';
 import type { Replica } from '../src/replica/replica.ts';
 import { isJoint, members } from '../src/raft/configuration.ts';
-import { hireAdministrator, keyedIds } from './admin/administrator.ts';
+import { keyedIds, startAdministrator } from './admin/administrator.ts';
 import { Cells } from './cells.ts';
 import { People } from './clients/people.ts';
 import { drill } from './drill/drill.ts';
 import { judge } from './judges/judges.ts';
-import { Court } from './guarded/court.ts';
+import { GuardedWorld } from './guarded/guarded-world.ts';
 import { MajoritiesServe } from './invariants/refusals.ts';
 import { describeLine } from './plan/lines.ts';
 import { type IneffectiveLine, isBetrayed, type Plan, type Step } from './plan/plan.ts';
@@ -21,7 +21,7 @@ import { LineEffects } from './world/line-effects.ts';
 import { Publishers } from './world/publishers.ts';
 import { becomeQuiet } from './world/quiet-again.ts';
 import { watchRegionLosses } from './world/region-loss.ts';
-import { schedule } from './world/steps.ts';
+import { schedule } from './world/faults.ts';
 import { serveCalmly, upgradeAll, useAgain } from './world/still-usable.ts';
 import { awaitWatchers } from './world/still-watching.ts';
 import type { Listeners } from './trace.ts';
@@ -123,7 +123,7 @@ export interface RunCounts {
   readonly corruptStates: number;
   /** Leaders that were asked to hand over. */
   readonly transfers: number;
-  /** Events that a fault followed. */
+  /** Triggers: events that a fault followed. */
   readonly cues: number;
   /** Frames with one changed field, and frames with wrong signatures. */
   readonly twists: number;
@@ -158,9 +158,9 @@ const outnumberedMs = 20_000;
 export function run(given: RunOptions): RunResult {
   const { seed, plan } = given;
   const options = withListener(given, () => story.onEvent());
-  const court = plan.clients.deciders > 0 ? new Court(options) : undefined;
+  const guarded = plan.clients.deciders > 0 ? new GuardedWorld(options) : undefined;
   const cells = plan.cells === undefined ? undefined : new Cells(options, plan.cells);
-  const world = court?.world ?? cells?.first ?? worldOf({ ...options, ...keyedIds(plan) });
+  const world = guarded?.world ?? cells?.first ?? worldOf({ ...options, ...keyedIds(plan) });
   const story = new StoryRecorder(world, plan);
   const effects = new LineEffects(plan);
   let verdict: Verdict = 'ok';
@@ -175,11 +175,11 @@ export function run(given: RunOptions): RunResult {
     world.start();
     world.workload.start(plan.clients);
     world.people?.start(plan);
-    court?.start(plan.clients.deciders);
+    guarded?.start(plan.clients.deciders);
     watchRegionLosses(world, plan);
     cells?.start();
     const publishers = plan.clients.publishers ? new Publishers(world, plan) : undefined;
-    const archivist = hireAdministrator(world, plan);
+    const historyChecker = startAdministrator(world, plan);
     scheduleFaults(world, plan, story, effects);
     held = expectAll(world, plan);
     world.runUntil(plan.faultyMs * 1000);
@@ -189,14 +189,14 @@ export function run(given: RunOptions): RunResult {
     publishers?.drain();
     if (!isBetrayed(plan)) {
       ({ verdict, violation, times } = heal(world, story));
-      if (verdict === 'ok') court?.voteAgain();
+      if (verdict === 'ok') guarded?.voteAgain();
       if (verdict === 'ok') cells?.end();
       if (verdict === 'ok') publishers?.end();
-      if (verdict === 'ok') archivist?.end();
+      if (verdict === 'ok') historyChecker?.end();
       world.endAttacks();
-      world.pilot?.share();
+      world.autopilotChecker?.share();
       if (verdict === 'stuck') invariant = 'liveness';
-      else if (verdict === 'ok') goOn(world, plan, court);
+      else if (verdict === 'ok') goOn(world, plan, guarded);
     }
     world.observer.end();
     if (!isFailure(verdict)) checkEffects(world, effects);
@@ -216,7 +216,7 @@ export function run(given: RunOptions): RunResult {
     held,
     ineffective: isFailure(verdict) ? [] : effects.ineffective,
     story: story.finish(),
-    counts: countsOf(world, court),
+    counts: countsOf(world, guarded),
     evaluations: evaluations(),
     leaderMs: times?.leaderMs,
     healMs: times?.healMs,
@@ -263,17 +263,17 @@ function verdictOf(error: unknown): Verdict {
 }
 
 /** Uses a cluster that has healed, and in which no one lies any more. */
-function goOn(world: World, plan: Plan, court: Court | undefined): void {
+function goOn(world: World, plan: Plan, guarded: GuardedWorld | undefined): void {
   if (plan.calmMs !== undefined) {
     serveCalmly(world, plan.calmMs);
     const why = becomeWhole(world, world.indices);
     if (typeof why === 'string') throw new Violation('still-usable', `the cluster had healed, but ${why}`);
   }
   if (plan.endsQuietly === true) becomeQuiet(world);
-  useAgain(world, court === undefined, plan.timeouts);
+  useAgain(world, guarded === undefined, plan.timeouts);
   if (plan.release !== undefined) upgradeAll(world);
   if (plan.endsQuietly !== true) awaitWatchers(world);
-  court?.changeAgain();
+  guarded?.changeAgain();
 }
 
 const lostDisks = (world: World): readonly string[] => world.machines.filter(({ isWhole }) => !isWhole).map(({ id }) => id);
@@ -291,9 +291,9 @@ function withDisksKept({ seed, scenario, plan: { lines: _lines, ...plan }, earli
   return isFailure(verdict) ? { ...excused, verdict, invariant, violation: `with crashes in place of lost disks: ${violation}` } : excused;
 }
 
-function countsOf(world: World, court: Court | undefined): RunCounts {
+function countsOf(world: World, guarded: GuardedWorld | undefined): RunCounts {
   const { counts, workload, observer } = world;
-  const errands = world.people instanceof People ? world.people.counts : undefined;
+  const library = world.people instanceof People ? world.people.counts : undefined;
   const live = world.machines.map(({ replica }) => replica?.counters);
   return {
     events: world.trace.count,
@@ -303,8 +303,8 @@ function countsOf(world: World, court: Court | undefined): RunCounts {
     reads: workload.counts.reads,
     completions: workload.counts.completions,
     failures: workload.counts.failures,
-    errands: errands?.errands ?? 0,
-    errandsBegun: errands?.begun ?? 0,
+    errands: library?.submitted ?? 0,
+    errandsBegun: library?.begun ?? 0,
     snapshots: live.reduce((sum, c) => sum + (c?.snapshotsTaken ?? 0), counts.snapshots),
     installs: live.reduce((sum, c) => sum + (c?.snapshotsInstalled ?? 0), counts.installs),
     configurationChanges: observer.agreed.configurationChanges,
@@ -325,7 +325,7 @@ function countsOf(world: World, court: Court | undefined): RunCounts {
     transfers: counts.transfers,
     cues: counts.cues,
     ...world.attackers.counts,
-    ...(court?.counts ?? { votesDecided: 0, decisionsApplied: 0 }),
+    ...(guarded?.counts ?? { votesDecided: 0, decisionsApplied: 0 }),
     gaveUp: world.history.gaveUp,
   };
 }
@@ -460,7 +460,7 @@ function notWhole(world: World, core: readonly number[]): string | undefined {
     return `${ailing.id} is ${ailing.standing} although all nodes are up and connected`;
   const hashes = new Set(replicas.map((replica) => replica.state.hash()));
   hold(hashes.size <= 1, 'same-log-same-state', () => `states differ at index ${appliedIndex}`);
-  return world.pilot?.due(core);
+  return world.autopilotChecker?.due(core);
 }
 
 /** Runs the plan's judges and its drill. Returns the features that have met in the drill. */

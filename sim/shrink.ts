@@ -65,7 +65,7 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
   return { plan: { ...best, title: `${found.invariant ?? found.verdict}, found with seed ${found.seed}` }, result, runs };
 }
 
-/** The last of the people or rivals takes their manner with it. */
+/** The last of the people or rivals takes their modifiers, such as `lagging`, with it. */
 function oneFewer(
   clients: Clients,
   kind: Exclude<

@@ -3,11 +3,11 @@ import type { NodeService } from '../../src/node/service.ts';
 import type { SnapshotMeta } from '../../src/raft/messages.ts';
 import type { SessionCommand } from '../../src/state/commands.ts';
 import type { SnapshotRecord } from '../../src/state/snapshot/snapshot-fields.ts';
-import type { Deed, Invariant, NodeView } from '../invariants/invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from '../invariants/invariant.ts';
 import { bugIn, hold } from '../violation.ts';
 import type { Machine } from '../world/machine.ts';
 import type { World } from '../world/world.ts';
-import { beginChore, persist, sendInSession } from './chores.ts';
+import { beginAdminJob, persist, sendInSession } from './jobs.ts';
 import { type Aftermath, backupsRestore, restoreAndUse, type Saved, type Write } from './restored-cluster.ts';
 
 /** Saves a snapshot file from a node, and notes what the cluster does afterwards. Restores it when the run is over. */
@@ -29,7 +29,7 @@ export class Backup implements Invariant {
     const ask = <T>(attempt: (service: NodeService) => Promise<T | undefined>) => persist(world, () => machine, attempt);
     world.trace.event('backup', machine.index);
     world.observer.add(this);
-    beginChore(world, async () => {
+    beginAdminJob(world, async () => {
       const write = await ask((service) => this.#write(service));
       this.#saved = write && (await ask((service) => this.#save(service, machine, write)));
       this.#aftermath.lostWrite = await ask((service) => this.#write(service));
@@ -45,7 +45,7 @@ export class Backup implements Invariant {
     if (this.#saved === undefined && !this.#world.isHealed && state !== undefined) this.#states.set(index, [...state.snapshot()]);
   }
 
-  onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { effects, isFirst }: AppliedCommand): void {
     const aftermath = this.#aftermath;
     for (const event of isFirst ? effects : []) {
       if ('fence' in event) aftermath.highestFence = Math.max(aftermath.highestFence, event.fence ?? 0);

@@ -8,13 +8,13 @@ import { promiseOf } from '../../src/storage/routine.ts';
 import type { StoredBatch } from '../../src/tasks/batches.ts';
 import { job } from '../clients/work/tenants.ts';
 import { rowsLike } from '../drill/rows.ts';
-import { RowBook } from '../invariants/tables/row-book.ts';
+import { RowChecker } from '../invariants/tables/row-checker.ts';
 import { hold, refusalOf } from '../violation.ts';
 import type { Machine } from '../world/machine.ts';
 import { streams } from '../world/streams.ts';
 import type { World } from '../world/world.ts';
-import { servingNode } from './archivist.ts';
-import { beginChore, pause } from './chores.ts';
+import { servingNode } from './history-checker.ts';
+import { beginAdminJob, pause } from './jobs.ts';
 
 const stepMs = 150;
 const queue = 'rows';
@@ -29,11 +29,11 @@ export class BatchOwner {
   constructor(world: World) {
     this.#world = world;
     this.#random = world.stream(streams.batchOwner);
-    const book = new RowBook(model.task);
+    const checker = new RowChecker(model.task);
     world.observer.add({
       name: 'batches-equal-their-rows',
       onCommand({ replica: { state } }, { command: { command }, effects, isFirst }) {
-        if (isFirst && state instanceof ClusterState) book.take(effects, command.op === 'ReviveRows', state);
+        if (isFirst && state instanceof ClusterState) checker.take(effects, command.op === 'ReviveRows', state);
       },
     });
   }
@@ -42,7 +42,7 @@ export class BatchOwner {
     const world = this.#world;
     const untilUs = world.queue.nowUs + 1000 * forMs;
     world.trace.event('batch', machines[0]?.index ?? 0);
-    beginChore(world, async () => {
+    beginAdminJob(world, async () => {
       for (; world.queue.nowUs < untilUs && !world.isHealed; await pause(world, stepMs))
         for (const node of machines.flatMap(servingNode))
           this.#act(node)

@@ -3,13 +3,13 @@ import { isPlain } from '../../src/state/secrets.ts';
 import { DeletedSecretsAreGone } from '../invariants/secrets.ts';
 import type { Machine } from '../world/machine.ts';
 import type { World } from '../world/world.ts';
-import { beginChore, persist } from './chores.ts';
+import { beginAdminJob, persist } from './jobs.ts';
 
 /** Deletes the oldest secret through this node, as soon as it has one. A replacement of that version follows. */
 export function eraseSecret(world: World, machine: Machine): void {
   world.trace.event('erase', machine.index);
   world.observer.add(new DeletedSecretsAreGone((node) => world.machines.find(({ id }) => id === node)?.replica?.state.secrets));
-  beginChore(world, async () => {
+  beginAdminJob(world, async () => {
     if ((await persist(world, () => machine, erase)) === undefined) world.counts.abandoned.push('erase');
   });
 }

@@ -6,21 +6,21 @@ import type { HistoryRecord } from '../../src/tasks/history-records.ts';
 import type { HistoryIsOfTheLog } from '../invariants/history.ts';
 
 /** The records of one id, the ends in one state, or all ends from a time on. */
-export type Wish = { readonly id: string } | { readonly state?: 'dead' | 'expired'; readonly since?: number };
+export type HistoryQuery = { readonly id: string } | { readonly state?: 'dead' | 'expired'; readonly since?: number };
 
-const meets = (record: HistoryRecord, wish: Wish): boolean =>
-  'id' in wish
-    ? record.id === wish.id
-    : record.kind === 'end' && record.ts >= (wish.since ?? 0) && (wish.state ?? record.task.state) === record.task.state;
+const meets = (record: HistoryRecord, query: HistoryQuery): boolean =>
+  'id' in query
+    ? record.id === query.id
+    : record.kind === 'end' && record.ts >= (query.since ?? 0) && (query.state ?? record.task.state) === record.task.state;
 
 /** Reads at a node in pages of drawn lengths, and has the result checked. @throws QuorateError if the node refuses. */
 export async function readHistory(
   { service, history, replica }: Assembly,
-  wish: Wish,
+  query: HistoryQuery,
   random: Random,
-  book: HistoryIsOfTheLog,
+  ofTheLog: HistoryIsOfTheLog,
 ): Promise<void> {
-  const erasedBefore = book.erased;
+  const erasedBefore = ofTheLog.erased;
   await service.readPoint('linearizable');
   const within = { from: 0, to: replica.state.history.to };
   const noteFloor = async (): Promise<void> => {
@@ -34,13 +34,13 @@ export async function readHistory(
   let reach: Reach = { order: random.below(2) === 0 ? 'oldest' : 'newest', full: true };
   await noteFloor();
   do {
-    const page = await ('id' in wish
-      ? service.history.lookup({ ...reach, key: wish.id }, take)
-      : service.history.scan({ ...reach, since: wish.since, state: wish.state && [wish.state] }, take));
+    const page = await ('id' in query
+      ? service.history.lookup({ ...reach, key: query.id }, take)
+      : service.history.scan({ ...reach, since: query.since, state: query.state && [query.state] }, take));
     gaps.push(...page.gaps);
     reach = { ...reach, cursor: page.cursor };
     await noteFloor();
   } while (reach.cursor !== undefined);
   if (reach.order === 'newest') found.reverse();
-  book.checkRead({ node: replica.id, isWanted: (record) => meets(record, wish), within, erasedBefore, found, gaps });
+  ofTheLog.checkRead({ node: replica.id, isWanted: (record) => meets(record, query), within, erasedBefore, found, gaps });
 }

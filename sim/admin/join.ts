@@ -7,14 +7,14 @@ import { SeededRandom } from '../../src/core/random.ts';
 import type { Roster } from '../../src/node/members/genesis.ts';
 import { createJoinToken, joinRequest, type JoinToken, readJoinToken } from '../../src/node/members/join-token.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import { HttpDoor } from '../clients/http-door.ts';
+import { HttpApi } from '../clients/http-api.ts';
 import { urlOf } from '../clients/people.ts';
 import { seedOf } from '../guarded/signers.ts';
 import { TokenAdmitsOne } from '../invariants/join-tokens.ts';
 import type { Machine } from '../world/machine.ts';
 import { streams } from '../world/streams.ts';
 import type { World } from '../world/world.ts';
-import { beginChore, pause, persist } from './chores.ts';
+import { beginAdminJob, pause, persist } from './jobs.ts';
 
 /** The shortest life that the API gives a token. */
 const leastTtlMs = 1000;
@@ -36,14 +36,14 @@ export function joinByToken(world: World, machines: readonly Machine[], ttlMs: n
     await pause(world, pauseMs);
     const body = requestOf(machine, token, names?.[machine.index]);
     const answer = await persist(world, anyVoter, (service) => {
-      world.trouble(0);
+      world.noteFault(0);
       return ask(service, body);
     });
     if (answer === undefined) return;
     invariant.answered(machine.id, answer !== 'refused');
     if (answer !== 'refused') world.queue.after(1, () => startWith(world, machine, answer));
   };
-  beginChore(world, async () => {
+  beginAdminJob(world, async () => {
     const newSeed = (): Uint8Array => Uint8Array.from({ length: 32 }, () => random.below(256));
     const issued = await persist(world, anyVoter, (service) => issue(world, service, newSeed(), Math.max(leastTtlMs, ttlMs)));
     if (issued === undefined) world.counts.abandoned.push('join');
@@ -77,7 +77,7 @@ function requestOf({ id, index }: Machine, token: JoinToken, machine: string | u
 async function ask(service: NodeService, body: string): Promise<Roster | 'refused' | undefined> {
   const routes = memberRoutes(service, () => {});
   const request = { method: 'POST', url: new URL('http://node/v1/members/join'), headers: {}, body, signal: new AbortController().signal };
-  const { status, text } = await new HttpDoor(service, routes).answer(request);
+  const { status, text } = await new HttpApi(service, routes).answer(request);
   const answer: unknown = JSON.parse(text);
   if (status !== 200) return isObject(answer) && answer['code'] === 'token_refused' ? 'refused' : undefined;
   const { index, members } = joinedAnswer.parse(answer).roster;
@@ -87,7 +87,7 @@ async function ask(service: NodeService, body: string): Promise<Roster | 'refuse
 /** A daemon starts with the roster of the answer. */
 function startWith(world: World, machine: Machine, roster: Roster): void {
   if (world.isHealed || !machine.isUp || machine.isPaused || machine.isRewritten) return;
-  world.trouble(0);
+  world.noteFault(0);
   machine.crash({ isPowerLost: false });
   machine.disk.files.roster = roster;
   machine.start();

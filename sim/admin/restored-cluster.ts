@@ -20,7 +20,7 @@ import { useAgain } from '../world/still-usable.ts';
 import { streams } from '../world/streams.ts';
 import { World } from '../world/world.ts';
 import { runMicrotasks } from '../clients/microtasks.ts';
-import { beginChore, sendInSession } from './chores.ts';
+import { beginAdminJob, sendInSession } from './jobs.ts';
 
 export const backupsRestore = 'backups-restore';
 
@@ -99,7 +99,7 @@ function runUntil(world: World, what: string, isDone: () => boolean): void {
 
 function finish(world: World, what: string, job: () => Promise<void>): void {
   let isDone = false;
-  beginChore(world, () => job().then(() => (isDone = true)));
+  beginAdminJob(world, () => job().then(() => (isDone = true)));
   runMicrotasks();
   runUntil(world, what, () => isDone);
 }

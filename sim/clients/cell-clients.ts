@@ -29,7 +29,7 @@ export class CellClients {
   /** The payloads of the acknowledged tasks. Each submission has its own. */
   readonly #acknowledged: string[] = [];
   #users = 0;
-  #errands = 0;
+  #rounds = 0;
   #running = 0;
   #isDraining = false;
 
@@ -41,13 +41,13 @@ export class CellClients {
 
   start(): void {
     const clients = this.#endpoints.map((endpoints) => new QuorateClient({ endpoints, timeoutMs }, this.#surroundings));
-    const errands = [
+    const kinds = [
       (name: string) => this.#submitPlainly(name),
       (name: string) => this.#submitMany(name),
       (name: string) => this.#writeAndRead(name),
       (name: string) => this.#submitByLibrary(name, clients),
     ];
-    for (const errand of errands) this.#repeat(errand).catch(this.#onBug);
+    for (const round of kinds) this.#repeat(round).catch(this.#onBug);
     this.#work(this.#anyOf(clients)).catch(this.#onBug);
   }
 
@@ -71,10 +71,10 @@ export class CellClients {
     }
   }
 
-  async #repeat(errand: (name: string) => Promise<void>): Promise<void> {
+  async #repeat(round: (name: string) => Promise<void>): Promise<void> {
     this.#users++;
     while (!this.#isDraining) {
-      await errand(`e${++this.#errands}`);
+      await round(`e${++this.#rounds}`);
       await this.#pause(800);
     }
     this.#users--;
@@ -115,7 +115,8 @@ export class CellClients {
   }
 
   async #submitByLibrary(name: string, clients: readonly QuorateClient[]): Promise<void> {
-    const submit = () => this.#insist(() => this.#anyOf(clients).tasks.submit({ type, payload: name }, { idempotencyKey: name }));
+    const submit = () =>
+      this.#retryUntilAnswered(() => this.#anyOf(clients).tasks.submit({ type, payload: name }, { idempotencyKey: name }));
     const [first, again] = [await submit(), await submit()];
     this.#acknowledge(name, first.id, again.id);
   }
@@ -127,7 +128,7 @@ export class CellClients {
       await this.#pause(100);
       this.#running--;
     });
-    await this.#insist(() => worker.start());
+    await this.#retryUntilAnswered(() => worker.start());
   }
 
   #acknowledge(payload: string, id: unknown, again: unknown): void {
@@ -137,13 +138,13 @@ export class CellClients {
 
   /** Repeats a request at any node of any cell until one answers. */
   #ask(method: 'GET' | 'PUT' | 'POST', path: string, body?: unknown, idempotencyKey?: string): Promise<unknown> {
-    return this.#insist(() => {
+    return this.#retryUntilAnswered(() => {
       const http = new Http({ endpoints: [this.#anyOf(this.#endpoints.flat())], timeoutMs, surroundings: this.#surroundings });
       return http.request(method, path, { body, idempotencyKey });
     });
   }
 
-  async #insist<T>(call: () => Promise<T>): Promise<T> {
+  async #retryUntilAnswered<T>(call: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await call();

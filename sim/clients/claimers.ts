@@ -4,7 +4,7 @@ import type { ClaimRequest, HandedTask } from '../../src/replica/work/claims.ts'
 import { ttlMs } from '../../src/state/bounds.ts';
 import { fenceOf } from '../../src/tasks/task.ts';
 import { type ClientPorts, Connection } from './clients.ts';
-import { Office } from './work/office.ts';
+import { ClientContext } from './work/client-context.ts';
 
 /** Two of these lists reach the limit of types. */
 const manyTypes = (prefix: string): readonly string[] => Array.from({ length: 32 }, (_, at) => `${prefix}-${at}`);
@@ -12,10 +12,10 @@ const wantedTypes = [['x'], ['y'], ['x', 'y', 'x'], manyTypes('a'), manyTypes('b
 
 /** Starts the claimers. Returns what stops them. */
 export function startClaimers(ports: ClientPorts, count: number): () => void {
-  const office = new Office(new Connection(ports), ports.observer);
-  for (let number = 0; number < count; number++) new Claimer(office, ports, number).start();
+  const context = new ClientContext(new Connection(ports), ports.observer);
+  for (let number = 0; number < count; number++) new Claimer(context, ports, number).start();
   return () => {
-    office.isOpen = false;
+    context.isOpen = false;
   };
 }
 
@@ -24,7 +24,7 @@ export function startClaimers(ports: ClientPorts, count: number): () => void {
  * just started. It withdraws them, loses answers and takes tasks by name. Only the first one has one claim at a time.
  */
 class Claimer {
-  readonly #office: Office;
+  readonly #context: ClientContext;
   readonly #ports: ClientPorts;
   readonly #agent: AgentId;
   readonly #isPatient: boolean;
@@ -34,8 +34,8 @@ class Claimer {
   /** The node at which the patient one waits. */
   #awaited: Replica | undefined;
 
-  constructor(office: Office, ports: ClientPorts, number: number) {
-    this.#office = office;
+  constructor(context: ClientContext, ports: ClientPorts, number: number) {
+    this.#context = context;
     this.#ports = ports;
     this.#agent = agentId(`claimer-${number}`);
     this.#isPatient = number === 0;
@@ -43,23 +43,23 @@ class Claimer {
   }
 
   start(): void {
-    const office = this.#office;
-    office.every(300, () => (this.#generation === undefined || office.oneIn(30) ? this.#register() : this.#submit()));
+    const context = this.#context;
+    context.every(300, () => (this.#generation === undefined || context.oneIn(30) ? this.#register() : this.#submit()));
     this.#goOn();
   }
 
   #goOn(): void {
-    const office = this.#office;
-    if (this.#awaited !== undefined && !office.connection.isUp(this.#awaited)) this.#awaited = undefined;
-    office.observer.asking(this.#agent, office.isOpen && this.#awaited !== undefined);
-    office.observer.cutOff(this.#agent);
-    if (!office.isOpen) return;
-    office.within(200, () => this.#goOn());
-    if (office.oneIn(20)) this.#home = office.below(this.#ports.nodes);
+    const context = this.#context;
+    if (this.#awaited !== undefined && !context.connection.isUp(this.#awaited)) this.#awaited = undefined;
+    context.observer.asking(this.#agent, context.isOpen && this.#awaited !== undefined);
+    context.observer.cutOff(this.#agent);
+    if (!context.isOpen) return;
+    context.within(200, () => this.#goOn());
+    if (context.oneIn(20)) this.#home = context.below(this.#ports.nodes);
     const [replica, generation] = [this.#ports.replica(this.#home), this.#generation];
     if (replica === undefined || generation === undefined) return;
     if (this.#isPatient) this.#wait(replica, generation);
-    else if (office.oneIn(6)) this.#take(replica, generation);
+    else if (context.oneIn(6)) this.#take(replica, generation);
     else this.#claimAny(replica, generation);
   }
 
@@ -67,30 +67,30 @@ class Claimer {
     const agent = this.#agent;
     const terms = { capabilities: [agent], swarms: [], concurrency: 8, weight: 1, labels: {}, role: undefined, group: undefined };
     this.#generation = undefined;
-    this.#office.send({ op: 'RegisterAgent', agent, ...terms, ttlMs: ttlMs.max, node: 'n1' }, (result) => {
+    this.#context.send({ op: 'RegisterAgent', agent, ...terms, ttlMs: ttlMs.max, node: 'n1' }, (result) => {
       if (result?.ok === true && result.value.kind === 'agent') this.#generation = result.value.generation;
     });
   }
 
   #submit(): void {
-    const office = this.#office;
-    for (let left = office.pick([1, 1, 3]); left > 0; left--) {
+    const context = this.#context;
+    for (let left = context.pick([1, 1, 3]); left > 0; left--) {
       const task = this.#taskOf(++this.#submitted);
       const terms = {
-        type: office.pick(['x', 'y']),
+        type: context.pick(['x', 'y']),
         requires: [this.#agent],
         swarm: undefined,
         priority: 0,
-        maxAttempts: office.pick([1, 5]),
+        maxAttempts: context.pick([1, 5]),
       };
       const times = {
         leaseMs: 10_000,
-        deadlineMs: office.pick([1000, 20_000]),
+        deadlineMs: context.pick([1000, 20_000]),
         delayMs: 0,
         backoff: { baseMs: 100, factor: 1, maxMs: 100 },
       };
-      office.send({ op: 'SubmitTask', task, digest: task, payload: `"${task}"`, ...terms, ...times });
-      if (office.oneIn(8)) office.within(300, () => office.send({ op: 'CancelTask', task }));
+      context.send({ op: 'SubmitTask', task, digest: task, payload: `"${task}"`, ...terms, ...times });
+      if (context.oneIn(8)) context.within(300, () => context.send({ op: 'CancelTask', task }));
     }
   }
 
@@ -104,8 +104,8 @@ class Claimer {
     this.#awaited = replica;
     const request = { generation, max: 4, waitMs: 4000 };
     const withdraw = this.#claim(replica, { ...request, types: ['z'] });
-    this.#office.after(1, () => {
-      this.#awaited = this.#office.connection.isUp(replica) ? replica : undefined;
+    this.#context.after(1, () => {
+      this.#awaited = this.#context.connection.isUp(replica) ? replica : undefined;
       if (this.#awaited === undefined) return;
       withdraw();
       this.#claim(replica, { ...request, types: undefined });
@@ -113,10 +113,10 @@ class Claimer {
   }
 
   #claimAny(replica: Replica, generation: number): void {
-    const office = this.#office;
-    const terms = { max: office.pick([1, 1, 3]), waitMs: office.pick([0, 30, 300, 1500]), maxText: [20, 1000][office.below(3)] };
-    const withdraw = this.#claim(replica, { generation, types: office.oneIn(3) ? undefined : office.pick(wantedTypes), ...terms });
-    if (office.oneIn(4)) this.#soonAt(replica, withdraw);
+    const context = this.#context;
+    const terms = { max: context.pick([1, 1, 3]), waitMs: context.pick([0, 30, 300, 1500]), maxText: [20, 1000][context.below(3)] };
+    const withdraw = this.#claim(replica, { generation, types: context.oneIn(3) ? undefined : context.pick(wantedTypes), ...terms });
+    if (context.oneIn(4)) this.#soonAt(replica, withdraw);
   }
 
   #claim(replica: Replica, request: Omit<ClaimRequest, 'agent'>): () => void {
@@ -128,33 +128,33 @@ class Claimer {
   }
 
   #take(replica: Replica, generation: number): void {
-    const [office, agent, task] = [this.#office, this.#agent, this.#taskOf(this.#submitted)];
-    replica.requests.submit({ op: 'TakeTask', task, agent, generation }, undefined, office.pick([1, 2000]), (answer) => {
+    const [context, agent, task] = [this.#context, this.#agent, this.#taskOf(this.#submitted)];
+    replica.requests.submit({ op: 'TakeTask', task, agent, generation }, undefined, context.pick([1, 2000]), (answer) => {
       if (answer.ok && answer.value.ok) this.#work(task, fenceOf(answer.value.index, 0));
     });
   }
 
   #onTask(replica: Replica, handed: HandedTask): void {
-    const [office, { requests }, { taskId: task, fence }] = [this.#office, replica, handed];
-    if (office.oneIn(3)) {
-      const mishaps = [
+    const [context, { requests }, { taskId: task, fence }] = [this.#context, replica, handed];
+    if (context.oneIn(3)) {
+      const disruptions = [
         () => requests.takeBack(this.#agent),
         () => requests.takeBack(this.#agent, [fence], false),
-        () => requests.release([handed], office.oneIn(2)),
-        () => office.send({ op: 'ReceiveTasks', tasks: [{ task, fence }] }),
+        () => requests.release([handed], context.oneIn(2)),
+        () => context.send({ op: 'ReceiveTasks', tasks: [{ task, fence }] }),
       ];
-      this.#soonAt(replica, office.pick(mishaps));
+      this.#soonAt(replica, context.pick(disruptions));
     }
     this.#work(task, fence);
   }
 
   #work(task: TaskId, fence: number): void {
-    const office = this.#office;
-    office.observer.claimed(this.#agent, task, fence);
-    office.within(1200, () => office.send({ op: 'CompleteTask', task, fence, result: '0' }));
+    const context = this.#context;
+    context.observer.claimed(this.#agent, task, fence);
+    context.within(1200, () => context.send({ op: 'CompleteTask', task, fence, result: '0' }));
   }
 
   #soonAt(replica: Replica, job: () => void): void {
-    this.#office.within(150, () => (this.#office.connection.isUp(replica) ? job() : undefined));
+    this.#context.within(150, () => (this.#context.connection.isUp(replica) ? job() : undefined));
   }
 }

@@ -3,7 +3,7 @@ import type { LogIndex } from '../../src/core/ids.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import type { Task } from '../../src/tasks/task.ts';
 import { requestOf } from '../invariants/requests.ts';
-import type { Deed, Invariant, NodeView } from '../invariants/invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from '../invariants/invariant.ts';
 import { checkLinearizable, type Model } from '../linearizability/checker.ts';
 import type { Operation } from '../linearizability/history.ts';
 import { refutationOf } from '../linearizability/refutation.ts';
@@ -93,7 +93,7 @@ export class ClientHistory implements Invariant {
     return added(this.#tasks, task, new Open<TaskInput, TaskOutput>(client, input, request, this.#nowUs));
   }
 
-  onCommand(_node: NodeView, { index, command, result, effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { index, command, result, effects, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     const atUs = this.#nowUs();
     const request = requestOf(command);

@@ -4,10 +4,10 @@ import { Worker } from '../../src/client/worker/worker.ts';
 import { type AgentId, agentId } from '../../src/core/ids.ts';
 import type { EventQueue } from '../event-queue.ts';
 import { evaluated, Violation } from '../violation.ts';
-import type { CustomerPorts } from './customers.ts';
+import type { UserPorts } from './key-and-event-users.ts';
 import { Uplink } from './uplink.ts';
 
-export interface PatientPorts extends Pick<CustomerPorts, 'call' | 'fail'> {
+export interface PatientPorts extends Pick<UserPorts, 'call' | 'fail'> {
   readonly queue: EventQueue;
   readonly clientOf: (uplink?: Uplink) => QuorateClient;
   readonly onOutage: (agent: AgentId, forMs: number) => void;

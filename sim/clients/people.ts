@@ -15,24 +15,24 @@ import type { StepsHold } from '../invariants/steps/all.ts';
 import type { Plan } from '../plan/plan.ts';
 import { evaluated, hold, Violation } from '../violation.ts';
 import { AwaitedResults } from './awaited-results.ts';
-import { type CustomerPorts, Customers } from './customers.ts';
-import { Deputies } from './deputies.ts';
-import type { HttpDoor } from './http-door.ts';
-import { Lines } from './lines.ts';
-import { Lockers } from './lockers.ts';
-import { Orders } from './orders.ts';
+import { type UserPorts, KeyAndEventUsers } from './key-and-event-users.ts';
+import { SeatWorkers } from './seat-workers.ts';
+import type { HttpApi } from './http-api.ts';
+import { ClientNetwork } from './client-network.ts';
+import { LockUsers } from './lock-users.ts';
+import { StepWorkers } from './step-workers.ts';
 import { PatientWorkers } from './patient-workers.ts';
 import { runPlainAgent } from './plain-agent.ts';
-import { Scribes } from './scribes.ts';
+import { OutputUsers } from './output-users.ts';
 import { type Computer, surroundingsOf, workersRate } from './surroundings.ts';
 import { ClaimPause } from './claim-pause.ts';
 import { Uplink } from './uplink.ts';
 import type { Watcher } from './watcher.ts';
 
 /** The interface of one life of a node for its clients. */
-export interface Door {
+export interface NodeApi {
   readonly service: NodeService;
-  readonly http: HttpDoor;
+  readonly http: HttpApi;
   /** Timers of the node's process: they never fire after its end. */
   readonly timers: Timers;
 }
@@ -42,13 +42,13 @@ export interface PeopleParts {
   readonly random: Random;
   readonly nodes: number;
   /** Returns undefined while the node is down. */
-  doorOf(node: number): Door | undefined;
+  apiOf(node: number): NodeApi | undefined;
   readonly observer: Observer;
   readonly steps: StepsHold;
   /** True in a world without faults: every call must succeed, and every task must start soon. */
   readonly isCalm: boolean;
   /** Reports a fault that begins now. Undefined if the plan has no steps, so that the checks of a calm world apply. */
-  readonly trouble: ((forMs: number) => void) | undefined;
+  readonly noteFault: ((forMs: number) => void) | undefined;
 }
 
 /** Maximum number of open tasks for each worker. With more, nothing new is submitted. */
@@ -64,7 +64,7 @@ const toldWithinMs = 1000;
 const [ttlMs, outageMs] = [3000, 6000];
 const nightMs = 8 * 3_600_000;
 
-interface Errand {
+interface TrackedTask {
   readonly id: TaskId;
   readonly maxAttempts: number;
   /** Number of attempts for which the handler was called. */
@@ -86,19 +86,19 @@ interface Errand {
  */
 export class People {
   readonly #parts: PeopleParts;
-  readonly #errands = new Map<string, Errand>();
-  readonly #lines: Lines;
-  readonly #customers: Customers;
-  readonly #deputies: Deputies;
+  readonly #trackedTasks = new Map<string, TrackedTask>();
+  readonly #network: ClientNetwork;
+  readonly #keyAndEventUsers: KeyAndEventUsers;
+  readonly #seatWorkers: SeatWorkers;
   readonly #results = new AwaitedResults(
     (violation) => this.#fail(violation),
     (id) => this.#isUnfinished(id),
   );
   /** In a calm world, a client for each node, so that followers are asked too. */
   #awaiters: readonly QuorateClient[] = [];
-  #scribes: Scribes | undefined;
-  #orders: Orders | undefined;
-  #lockers: Lockers | undefined;
+  #outputUsers: OutputUsers | undefined;
+  #stepWorkers: StepWorkers | undefined;
+  #lockUsers: LockUsers | undefined;
   #workers = 0;
   /** Of the workers' clocks. */
   #rate = 1;
@@ -114,8 +114,8 @@ export class People {
 
   constructor(parts: PeopleParts) {
     this.#parts = parts;
-    this.#lines = new Lines({ ...parts, doorOf: (node) => (this.#isStopped ? undefined : parts.doorOf(node)) });
-    const ports: CustomerPorts = {
+    this.#network = new ClientNetwork({ ...parts, apiOf: (node) => (this.#isStopped ? undefined : parts.apiOf(node)) });
+    const ports: UserPorts = {
       client: () => this.#client(),
       call: (what, call) => this.#call(what, call),
       pause: (ms) => this.#pause(ms),
@@ -123,8 +123,8 @@ export class People {
       fail: (violation) => this.#fail(violation),
       progress: () => ({ elections: parts.observer.elections, index: parts.observer.agreed.lastIndex }),
     };
-    this.#customers = new Customers(ports);
-    this.#deputies = new Deputies({
+    this.#keyAndEventUsers = new KeyAndEventUsers(ports);
+    this.#seatWorkers = new SeatWorkers({
       ...ports,
       client: () => this.#client(this.#allNodes(), { rate: this.#rate }),
       onError: (what, error) => this.#onError(what, error),
@@ -134,7 +134,7 @@ export class People {
   }
 
   get watchers(): readonly Watcher[] {
-    return [...this.#customers.watchers, this.#results];
+    return [...this.#keyAndEventUsers.watchers, this.#results];
   }
 
   start(plan: Plan): void {
@@ -143,7 +143,7 @@ export class People {
     this.#sleepMs = plan.clients.areSleepy ? nightMs : 0;
     this.#areQuick = plan.clients.areQuick === true;
     if (plan.clients.areChatty)
-      this.#scribes = new Scribes({
+      this.#outputUsers = new OutputUsers({
         client: () => this.#client(this.#allNodes().toReversed()),
         pause: (ms) => this.#pause(ms),
         fail: (violation) => this.#fail(violation),
@@ -155,23 +155,23 @@ export class People {
     for (let number = 0; number < this.#workers; number++)
       this.#after(this.#below(500), () => void (number === 3 ? this.#workPlainly() : this.#work(number)));
     this.#after(this.#below(1000), () => this.#submit(submitter));
-    this.#customers.start(this.#parts.isCalm);
-    this.#deputies.start(this.#parts.isCalm);
-    if (plan.clients.areStepping) (this.#orders = this.#makeOrders()).start(this.#client());
-    if (plan.clients.areLocking) (this.#lockers = this.#makeLockers(plan)).start();
+    this.#keyAndEventUsers.start(this.#parts.isCalm);
+    this.#seatWorkers.start(this.#parts.isCalm);
+    if (plan.clients.areStepping) (this.#stepWorkers = this.#makeStepWorkers()).start(this.#client());
+    if (plan.clients.areLocking) (this.#lockUsers = this.#makeLockUsers(plan)).start();
     if (plan.clients.arePatient) this.#startPatientWorkers();
     if (this.#parts.isCalm) this.#look();
   }
 
   #startPatientWorkers(): void {
-    const { queue, observer, trouble } = this.#parts;
+    const { queue, observer, noteFault } = this.#parts;
     // A world without faults has no outages.
-    if (trouble === undefined) return;
+    if (noteFault === undefined) return;
     new PatientWorkers({
       queue,
       clientOf: (uplink) => this.#client(this.#allNodes(), { onConnect: (socket) => uplink?.add(socket) }),
       onOutage: (agent, forMs) => {
-        trouble(forMs);
+        noteFault(forMs);
         observer.cutOff(agent, true);
       },
       elections: () => observer.elections,
@@ -183,7 +183,7 @@ export class People {
     }).start();
   }
 
-  #makeLockers(plan: Plan): Lockers {
+  #makeLockUsers(plan: Plan): LockUsers {
     const ports = {
       queue: this.#parts.queue,
       clientOf: (computer: Computer) => this.#client(this.#allNodes(), computer),
@@ -191,15 +191,15 @@ export class People {
       fail: (violation: Violation) => this.#fail(violation),
       below: (bound: number) => this.#below(bound),
       isCalm: this.#parts.isCalm,
-      stateVersion: () => Math.max(...this.#allNodes().map((node) => this.#parts.doorOf(node)?.service.state().version ?? 0)),
-      anyNode: () => this.#parts.doorOf(this.#below(this.#parts.nodes))?.service,
+      stateVersion: () => Math.max(...this.#allNodes().map((node) => this.#parts.apiOf(node)?.service.state().version ?? 0)),
+      anyNode: () => this.#parts.apiOf(this.#below(this.#parts.nodes))?.service,
     };
-    return new Lockers(ports, plan);
+    return new LockUsers(ports, plan);
   }
 
-  #makeOrders(): Orders {
+  #makeStepWorkers(): StepWorkers {
     const { queue, steps, observer } = this.#parts;
-    return new Orders({
+    return new StepWorkers({
       queue,
       steps,
       readers: this.#allNodes().map((node) => this.#client([node])),
@@ -221,7 +221,7 @@ export class People {
   /** Stops submitting tasks; the workers go on. */
   drain(): void {
     this.#isOpen = this.#hasOutages = false;
-    this.#lockers?.drain();
+    this.#lockUsers?.drain();
   }
 
   resume(): void {
@@ -231,33 +231,36 @@ export class People {
   /** Kills their processes: connections break, and no timer fires any more. */
   stop(): void {
     this.#isStopped = true;
-    this.#lines.breakAll();
+    this.#network.breakAll();
   }
 
   /** Called when a node's process has ended. */
   onCrash(node: number): void {
-    this.#lines.onCrash(node);
+    this.#network.onCrash(node);
   }
 
   /** How much happened. */
-  get counts(): { readonly errands: number; readonly begun: number } {
-    const errands = [...this.#errands.values()];
-    return { errands: errands.filter(({ isAccepted }) => isAccepted).length, begun: errands.reduce((sum, { begun }) => sum + begun, 0) };
+  get counts(): { readonly submitted: number; readonly begun: number } {
+    const trackedTasks = [...this.#trackedTasks.values()];
+    return {
+      submitted: trackedTasks.filter(({ isAccepted }) => isAccepted).length,
+      begun: trackedTasks.reduce((sum, { begun }) => sum + begun, 0),
+    };
   }
 
   /** Number of tasks and tickets that have not ended. */
   open({ state }: Replica): number {
     return (
-      this.#openErrands(state).length + (this.#orders?.open.length ?? 0) + (this.#lockers === undefined ? 0 : state.locks.tickets.size)
+      this.#openTasks(state).length + (this.#stepWorkers?.open.length ?? 0) + (this.#lockUsers === undefined ? 0 : state.locks.tickets.size)
     );
   }
 
-  #openErrands(state: Replica['state']): readonly Errand[] {
-    return [...this.#errands.values()].filter((errand) => {
-      const task = state.tasks.get(errand.id);
+  #openTasks(state: Replica['state']): readonly TrackedTask[] {
+    return [...this.#trackedTasks.values()].filter((tracked) => {
+      const task = state.tasks.get(tracked.id);
       // An hour after its end, the cluster deletes a task.
-      if (task === undefined) return errand.isAccepted && errand.endedMs === undefined;
-      if (isTerminal(task.state)) errand.endedMs ??= this.#nowMs;
+      if (task === undefined) return tracked.isAccepted && tracked.endedMs === undefined;
+      if (isTerminal(task.state)) tracked.endedMs ??= this.#nowMs;
       // Workers return the payload, which is the id. The plain agent has results of its own.
       if (task.result?.startsWith('"errand-') === true)
         hold(task.result === task.payload, 'results-are-their-own', () => `${task.id} has the result ${task.result}`);
@@ -271,11 +274,11 @@ export class People {
     this.#after(pauseMs, () => this.#submit(client));
     if (!this.#isOpen) return;
     const state = this.#anyState();
-    if (state !== undefined && this.#openErrands(state).length > maxOpen * this.#workers) return;
+    if (state !== undefined && this.#openTasks(state).length > maxOpen * this.#workers) return;
     const alike = this.#areQuick ? { maxAttempts: 1 + this.#below(5), leaseMs: 2000 + this.#below(2000) } : undefined;
-    const errands = Array.from({ length: this.#below(this.#areQuick ? 4 : 10) === 0 ? 40 : 1 }, (): Errand => {
-      const id = taskId(`errand-${this.#errands.size}`);
-      const errand = {
+    const trackedTasks = Array.from({ length: this.#below(this.#areQuick ? 4 : 10) === 0 ? 40 : 1 }, (): TrackedTask => {
+      const id = taskId(`errand-${this.#trackedTasks.size}`);
+      const tracked = {
         id,
         maxAttempts: alike?.maxAttempts ?? 1 + this.#below(5),
         begun: 0,
@@ -283,11 +286,11 @@ export class People {
         signal: undefined,
         endedMs: undefined,
       };
-      this.#errands.set(id, errand);
-      return errand;
+      this.#trackedTasks.set(id, tracked);
+      return tracked;
     });
-    for (const errand of errands) {
-      const { id, maxAttempts } = errand;
+    for (const tracked of trackedTasks) {
+      const { id, maxAttempts } = tracked;
       // With a long lease, a task that no worker has would not come back in time.
       const leaseMs = alike?.leaseMs ?? (this.#below(3) === 0 ? 3_600_000 : 2000 + this.#below(6000));
       const task = {
@@ -299,36 +302,36 @@ export class People {
         leaseMs,
         backoff: { baseMs: 100, factor: 2, maxMs: 1000 },
       };
-      void this.#hand(errand, client, () => client.tasks.submit(task, { timeoutMs }));
+      void this.#submitAndWait(tracked, client, () => client.tasks.submit(task, { timeoutMs }));
     }
   }
 
-  async #hand(errand: Errand, client: QuorateClient, submit: () => Promise<{ readonly index: number }>): Promise<void> {
+  async #submitAndWait(tracked: TrackedTask, client: QuorateClient, submit: () => Promise<{ readonly index: number }>): Promise<void> {
     const answer = submit();
-    errand.isAccepted = (await this.#call(`submit ${errand.id}`, () => answer)) !== undefined;
-    if (!errand.isAccepted) void answer.catch((error: unknown) => this.#checkRefusal(errand, error));
-    if (!errand.isAccepted || this.#below(4) > 0) return;
+    tracked.isAccepted = (await this.#call(`submit ${tracked.id}`, () => answer)) !== undefined;
+    if (!tracked.isAccepted) void answer.catch((error: unknown) => this.#checkRefusal(tracked, error));
+    if (!tracked.isAccepted || this.#below(4) > 0) return;
     const { index } = await answer;
-    void this.#results.await(this.#awaiters[index % this.#parts.nodes] ?? client, errand.id, index);
+    void this.#results.await(this.#awaiters[index % this.#parts.nodes] ?? client, tracked.id, index);
     // The wait is longer than the timeout, which must not count it.
-    const wait = client.tasks.get(errand.id, { waitMs, timeoutMs: 2000 });
+    const wait = client.tasks.get(tracked.id, { waitMs, timeoutMs: 2000 });
     const sinceMs = this.#nowMs;
-    const found = await this.#call(`wait for ${errand.id}`, () => wait);
+    const found = await this.#call(`wait for ${tracked.id}`, () => wait);
     const isInTime =
       found === undefined ||
-      (isTerminal(found.state) ? this.#nowMs - (errand.endedMs ?? Infinity) < toldWithinMs : this.#nowMs - sinceMs >= waitMs - 1);
+      (isTerminal(found.state) ? this.#nowMs - (tracked.endedMs ?? Infinity) < toldWithinMs : this.#nowMs - sinceMs >= waitMs - 1);
     if (this.#parts.isCalm)
       this.#after(0, () =>
-        hold(isInTime, 'waits-end-in-time', () => `the wait for ${errand.id} ended as ${found?.state} after ${this.#nowMs - sinceMs} ms`),
+        hold(isInTime, 'waits-end-in-time', () => `the wait for ${tracked.id} ended as ${found?.state} after ${this.#nowMs - sinceMs} ms`),
       );
     const why = await wait.catch((error: unknown) => error);
     evaluated('errors-are-told');
     if (why instanceof QuorateError && why.code === 'aborted')
-      this.#fail(new Violation('errors-are-told', `the wait for ${errand.id} ended as aborted, although its caller didn't abort it`));
+      this.#fail(new Violation('errors-are-told', `the wait for ${tracked.id} ended as aborted, although its caller didn't abort it`));
   }
 
   /** A task that was refused for certain must not appear, also not once a cluster has had time to commit it. */
-  #checkRefusal({ id }: Errand, error: unknown): void {
+  #checkRefusal({ id }: TrackedTask, error: unknown): void {
     if (!(error instanceof QuorateError) || !isDefinite(error.failure)) return;
     for (const afterMs of [0, 10_000])
       this.#after(afterMs, () => {
@@ -370,22 +373,22 @@ export class People {
     const pause = new ClaimPause(client, this.#parts.queue, () => take(0));
     worker.onTask('errand', async (task, context) => {
       const { signal } = context;
-      const errand = this.#begin(id, task.id, signal);
+      const tracked = this.#begin(id, task.id, signal);
       if (this.#areQuick && this.#below(12) > 0) {
-        errand.signal = undefined;
+        tracked.signal = undefined;
         return task.payload;
       }
       take(1);
-      const writeRest = this.#scribes && (await this.#scribes.begin(task.id, context));
+      const writeRest = this.#outputUsers && (await this.#outputUsers.begin(task.id, context));
       this.#disturb(id, uplink);
       const isLong = this.#below(this.#areQuick ? 5 : 15) === 0;
-      if (isLong && this.#below(2) === 0) void this.#cancel(errand, signal);
-      if (isLong && this.#sleepMs > 0) this.#sleep(errand, signal, () => (sleptMs += isThere ? this.#sleepMs : 0));
+      if (isLong && this.#below(2) === 0) void this.#cancel(tracked, signal);
+      if (isLong && this.#sleepMs > 0) this.#sleep(tracked, signal, () => (sleptMs += isThere ? this.#sleepMs : 0));
       await this.#pause(isLong ? 5000 : 10 + this.#below(800), signal);
       if (uplink.downMs > 0 && !signal.aborted) await this.#pause(uplink.downMs, signal);
       writeRest?.();
       take(-1);
-      if (errand.signal === signal) errand.signal = undefined;
+      if (tracked.signal === signal) tracked.signal = undefined;
       if (this.#below(10) === 0) throw new Error('the handler failed');
       return task.payload;
     });
@@ -403,25 +406,25 @@ export class People {
   }
 
   /** The nodes sleep too, so they still hold the task afterwards. */
-  #sleep(errand: Errand, signal: AbortSignal, moveClock: () => void): void {
+  #sleep(tracked: TrackedTask, signal: AbortSignal, moveClock: () => void): void {
     this.#after(this.#below(2000), moveClock);
     if (!this.#parts.isCalm) return;
     const isLost = (): boolean => signal.aborted && String(signal.reason).includes('the lease is lost');
     this.#after(5000, () =>
-      hold(!isLost(), 'sleep-loses-no-lease', () => `the handler of ${errand.id} was stopped after its machine slept`),
+      hold(!isLost(), 'sleep-loses-no-lease', () => `the handler of ${tracked.id} was stopped after its machine slept`),
     );
   }
 
   /** Cancels a task whose handler has seconds left. Without faults it gets its signal by the next heartbeat. */
-  async #cancel(errand: Errand, signal: AbortSignal): Promise<void> {
+  async #cancel(tracked: TrackedTask, signal: AbortSignal): Promise<void> {
     await this.#pause(this.#below(1000));
     const client = this.#client();
     // A drain may have ended the attempt, and the next one the task.
-    const cancelled = await client.tasks.cancel(errand.id).catch(() => undefined);
+    const cancelled = await client.tasks.cancel(tracked.id).catch(() => undefined);
     client.close();
     if (cancelled === undefined || !this.#parts.isCalm) return;
     this.#after(ttlMs / 3 + graceMs, () =>
-      hold(signal.aborted, 'cancels-reach-handlers', () => `the handler of the cancelled ${errand.id} goes on`),
+      hold(signal.aborted, 'cancels-reach-handlers', () => `the handler of the cancelled ${tracked.id} goes on`),
     );
   }
 
@@ -431,27 +434,27 @@ export class People {
    */
   #disturb(agent: AgentId, uplink: Uplink): void {
     if (this.#parts.isCalm || this.#below(30) > 0) return;
-    const { trouble } = this.#parts;
-    const isOutage = trouble !== undefined && this.#hasOutages && this.#below(3) === 0;
-    if (isOutage) trouble(outageMs);
+    const { noteFault } = this.#parts;
+    const isOutage = noteFault !== undefined && this.#hasOutages && this.#below(3) === 0;
+    if (isOutage) noteFault(outageMs);
     this.#parts.observer.cutOff(agent, true);
     uplink.breakFor(isOutage ? outageMs : 0);
   }
 
   #workPlainly(): Promise<never> {
     const node = this.#below(this.#parts.nodes);
-    let asked: Door | undefined;
+    let asked: NodeApi | undefined;
     return runPlainAgent({
       send: async (method, path, body) => {
-        asked = this.#parts.doorOf(node);
+        asked = this.#parts.apiOf(node);
         const late = new AbortController();
         this.#after(timeoutMs, () => late.abort());
         const init = { method, headers: {}, body: JSON.stringify(body), signal: late.signal };
-        const answer = await this.#lines.fetch(new URL(path, urlOf(node)), init).catch(() => undefined);
+        const answer = await this.#network.fetch(new URL(path, urlOf(node)), init).catch(() => undefined);
         return answer?.ok === true ? parseJson(await answer.text()) : undefined;
       },
       work: async (task, fence, maxMs) => {
-        const held = asked === this.#parts.doorOf(node) ? asked?.service.state().tasks.get(taskId(task)) : undefined;
+        const held = asked === this.#parts.apiOf(node) ? asked?.service.state().tasks.get(taskId(task)) : undefined;
         if (held?.fence === fence && held.via !== undefined)
           this.#fail(new Violation('one-agent-at-a-time', `a plain agent has ${task}, which the loss of its node would give to another`));
         const working = new AbortController();
@@ -465,14 +468,14 @@ export class People {
   }
 
   /** An agent works on the task until the signal aborts. */
-  #begin(agent: string, task: string, signal: AbortSignal): Errand {
-    const errand = defined(this.#errands.get(task), 'all tasks come from here');
+  #begin(agent: string, task: string, signal: AbortSignal): TrackedTask {
+    const tracked = defined(this.#trackedTasks.get(task), 'all tasks come from here');
     evaluated('one-agent-at-a-time');
-    if (errand.signal?.aborted === false)
+    if (tracked.signal?.aborted === false)
       this.#fail(new Violation('one-agent-at-a-time', `${agent} began ${task} while another handler ran`));
-    errand.signal = signal;
-    errand.begun++;
-    return errand;
+    tracked.signal = signal;
+    tracked.begun++;
+    return tracked;
   }
 
   /**
@@ -483,8 +486,8 @@ export class People {
     this.#after(250, () => this.#look());
     const state = this.#anyState();
     const nowMs = this.#nowMs;
-    for (const errand of this.#errands.values()) {
-      const { id, begun } = errand;
+    for (const tracked of this.#trackedTasks.values()) {
+      const { id, begun } = tracked;
       const task = state?.tasks.get(id);
       if (task === undefined) continue;
       if (task.attempt > begun + 1 || (task.state === 'dead' && task.attempt > begun))
@@ -492,15 +495,15 @@ export class People {
           'attempts-are-tried',
           `${id} is ${task.state} after ${task.attempt} attempts, of which only ${begun} reached a handler`,
         );
-      if (isTerminal(task.state)) errand.endedMs ??= nowMs;
-      if (nowMs - (errand.endedMs ?? nowMs) > toldWithinMs && !this.#customers.ended.has(id))
+      if (isTerminal(task.state)) tracked.endedMs ??= nowMs;
+      if (nowMs - (tracked.endedMs ?? nowMs) > toldWithinMs && !this.#keyAndEventUsers.ended.has(id))
         throw new Violation('watchers-hear-their-own', `no watcher was told that ${id} is ${task.state}`);
     }
   }
 
   /** False also while no running node has applied the whole log. */
   #isUnfinished(id: TaskId): boolean {
-    const states = this.#allNodes().map((node) => this.#parts.doorOf(node)?.service.state());
+    const states = this.#allNodes().map((node) => this.#parts.apiOf(node)?.service.state());
     const task = states.find((state) => state?.index === this.#parts.observer.agreed.lastIndex)?.tasks.get(id);
     return task !== undefined && !isTerminal(task.state);
   }
@@ -508,7 +511,7 @@ export class People {
   /** The state of the first running node. */
   #anyState(): Replica['state'] | undefined {
     for (let node = 0; node < this.#parts.nodes; node++) {
-      const state = this.#parts.doorOf(node)?.service.state();
+      const state = this.#parts.apiOf(node)?.service.state();
       if (state !== undefined) return state;
     }
     return undefined;
@@ -557,7 +560,7 @@ export class People {
     const endpoints = nodes.map((node) => `${urlOf(node)}${node % 2 === 0 ? '/' : ''}`);
     const id = (): string => `id-${++this.#ids}`;
     const isOff = (): boolean => this.#isStopped || computer.isOff?.() === true;
-    return new QuorateClient({ endpoints, timeoutMs }, surroundingsOf(this.#parts, this.#lines, id, { ...computer, isOff }));
+    return new QuorateClient({ endpoints, timeoutMs }, surroundingsOf(this.#parts, this.#network, id, { ...computer, isOff }));
   }
 
   #pause(ms: number, signal?: AbortSignal): Promise<void> {

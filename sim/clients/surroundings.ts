@@ -1,6 +1,6 @@
 import type { Surroundings } from '../../src/client/surroundings.ts';
 import type { Plan } from '../plan/plan.ts';
-import { type Lines, type LinesParts, nodeOf } from './lines.ts';
+import { type ClientNetwork, type ClientNetworkParts, nodeOf } from './client-network.ts';
 import type { VirtualSocket } from './virtual-socket.ts';
 
 /**
@@ -25,8 +25,8 @@ export interface Computer {
 
 /** The virtual surroundings of one client of the library. */
 export function surroundingsOf(
-  { queue, random }: Pick<LinesParts, 'queue' | 'random'>,
-  lines: Lines,
+  { queue, random }: Pick<ClientNetworkParts, 'queue' | 'random'>,
+  network: ClientNetwork,
   id: () => string,
   { rate = 1, sleptMs, isOff, onConnect }: Computer,
 ): Surroundings {
@@ -36,11 +36,11 @@ export function surroundingsOf(
     after: (ms, job) => cancellable(job, (later) => after(Math.ceil((ms * 1000) / rate), later)),
     defer: (job) => after(0, job),
     connect: (url) => {
-      const socket = lines.connect(new URL(url));
+      const socket = network.connect(new URL(url));
       onConnect?.(socket, nodeOf(url));
       return socket;
     },
-    fetch: (url, init) => lines.fetch(new URL(url), init),
+    fetch: (url, init) => network.fetch(new URL(url), init),
     now: () => (rate * queue.nowUs) / 1000 + (sleptMs?.() ?? 0),
     id,
     random: () => random.below(1000) / 1000,

@@ -6,65 +6,65 @@ import type { Holding } from '../../src/state/holding.ts';
 import { defaultQueue } from '../../src/tasks/task.ts';
 import { AttemptOutput } from '../../src/wire/attempt-output.ts';
 import { textOfPiece } from '../../src/wire/output.ts';
-import { put } from '../clients/work/steering.ts';
+import { put } from '../clients/work/queue-operator.ts';
 import { job } from '../clients/work/tenants.ts';
 import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
 import { hold } from '../violation.ts';
-import type { Bench } from './bench.ts';
+import type { StateDriver } from './state-driver.ts';
 import { drawAgent } from './work-steps.ts';
 
 /**
  * An agent sends output to two nodes, whose proposals are late, lost or repeated, as around a change of leaders. The
  * history must get all of it, however the attempt ends, and none once the task is erased. Uploads of files overlap.
  */
-export function drillOutput(bench: Bench): void {
-  const nodes = new Nodes(bench);
-  put(bench, defaultQueue, { keepMs: 0 });
+export function drillOutput(driver: StateDriver): void {
+  const nodes = new Nodes(driver);
+  put(driver, defaultQueue, { keepMs: 0 });
   for (let round = 0; round < 8; round++) {
-    const held = begin(bench, round);
+    const held = begin(driver, round);
     const written = nodes.write(held);
-    attachTwo(bench, held);
+    attachTwo(driver, held);
     const end = ['goes on', 'completes', 'crashes', 'is erased'][round % 4];
-    if (end === 'crashes') bench.send({ op: 'ExpireLeases', leases: [held] });
-    else if (end !== 'goes on') bench.send({ op: 'CompleteTask', ...held, result: '1' });
+    if (end === 'crashes') driver.send({ op: 'ExpireLeases', leases: [held] });
+    else if (end !== 'goes on') driver.send({ op: 'CompleteTask', ...held, result: '1' });
     if (end === 'is erased') {
-      bench.send({ op: 'EraseTasks', ids: [{ task: held.task }] });
-      bench.kept.length = 0;
+      driver.send({ op: 'EraseTasks', ids: [{ task: held.task }] });
+      driver.kept.length = 0;
     }
     // The next attempt may begin before the last words arrive. Or the task may leave the state.
-    if (end === 'crashes' && bench.oneIn(2)) begin(bench, round);
-    if (bench.oneIn(2)) bench.send({ op: 'Tick' });
+    if (end === 'crashes' && driver.oneIn(2)) begin(driver, round);
+    if (driver.oneIn(2)) driver.send({ op: 'Tick' });
     // Too short a time for output to be due by its age, unless the attempt goes on.
     nodes.settle(end === 'goes on' ? 6 : 2);
     const stored = new AttemptOutput();
-    for (const record of bench.kept.splice(0)) if (record.kind === 'output') stored.add(record);
+    for (const record of driver.kept.splice(0)) if (record.kind === 'output') stored.add(record);
     const text = stored.piecesFrom(0).map(textOfPiece).join('…');
     if (end === 'is erased') hold(text === '', 'erased-output-is-gone', () => `${text.length} characters were kept after the erasure`);
     else hold(text === written, 'output-is-kept', () => `${text.length} of ${written.length} characters are kept of a task that ${end}`);
   }
 }
 
-function begin(bench: Bench, round: number): Holding {
-  const [{ state }, task] = [bench, taskId(`talk-${round}`)];
-  const registration = { ...drawAgent(bench, 1), queues: undefined, group: undefined, role: undefined };
-  bench.send({ op: 'DeregisterAgent', agent: registration.agent });
-  bench.send({ ...registration, resumes: undefined });
+function begin(driver: StateDriver, round: number): Holding {
+  const [{ state }, task] = [driver, taskId(`talk-${round}`)];
+  const registration = { ...drawAgent(driver, 1), queues: undefined, group: undefined, role: undefined };
+  driver.send({ op: 'DeregisterAgent', agent: registration.agent });
+  driver.send({ ...registration, resumes: undefined });
   const generation = state.index;
-  bench.send(job(task, { type: 'job-a' }));
-  bench.send({ op: 'TakeTask', task, agent: registration.agent, generation });
+  driver.send(job(task, { type: 'job-a' }));
+  driver.send({ op: 'TakeTask', task, agent: registration.agent, generation });
   return { task, fence: defined(state.tasks.get(task), 'the task is submitted').fence };
 }
 
 /** The pieces of two files with one name come in any order. A file that gets its hash has only its own pieces. */
-function attachTwo(bench: Bench, held: Holding): void {
-  const [before, size] = [bench.kept.length, 3];
+function attachTwo(driver: StateDriver, held: Holding): void {
+  const [before, size] = [driver.kept.length, 3];
   for (let piece = 0; piece < 30; piece++) {
-    const [digit, offset] = [Number(bench.oneIn(4)), bench.below(size)];
-    bench.send({ op: 'AttachFile', ...held, name: 'f', size, sha256: `${digit}`.repeat(64), offset, bytes: Uint8Array.of(digit) });
+    const [digit, offset] = [Number(driver.oneIn(4)), driver.below(size)];
+    driver.send({ op: 'AttachFile', ...held, name: 'f', size, sha256: `${digit}`.repeat(64), offset, bytes: Uint8Array.of(digit) });
   }
-  beginRoundTrip(bench.state)();
+  beginRoundTrip(driver.state)();
   let content = '';
-  for (const record of bench.kept.slice(before)) {
+  for (const record of driver.kept.slice(before)) {
     if (record.kind !== 'file') continue;
     content = (record.offset === 0 ? '' : content) + record.bytes.join('');
     const { sha256 } = record;
@@ -74,19 +74,19 @@ function attachTwo(bench: Bench, held: Holding): void {
 
 /** The keepers of two nodes, and the way from them to the log. */
 class Nodes {
-  readonly #bench: Bench;
+  readonly #driver: StateDriver;
   readonly #keepers: readonly OutputKeeper[];
   readonly #proposals: ((fate: 'applied' | 'unconfirmed' | 'lost') => void)[] = [];
 
-  constructor(bench: Bench) {
-    this.#bench = bench;
+  constructor(driver: StateDriver) {
+    this.#driver = driver;
     const keeper = (): OutputKeeper =>
       new OutputKeeper({
-        state: () => bench.state,
-        clock: { monotonicMs: () => bench.ts },
+        state: () => driver.state,
+        clock: { monotonicMs: () => driver.ts },
         propose: (command, done) =>
           void this.#proposals.push((fate) => {
-            if (fate !== 'lost') bench.send(command);
+            if (fate !== 'lost') driver.send(command);
             done(fate === 'applied');
           }),
       });
@@ -95,14 +95,14 @@ class Nodes {
 
   /** Returns the whole output. The agent repeats what it has no answer for. */
   write({ task, fence }: Holding): string {
-    const bench = this.#bench;
+    const driver = this.#driver;
     let [answered, text] = ['', ''];
-    for (let beat = bench.below(12); beat >= 0; beat--) {
-      text += `${beat}ö`.repeat(1 + bench.below(bench.oneIn(8) ? maxOutputBytes / 4 : 10));
-      bench.pick(this.#keepers).write(task, fence, { offset: Buffer.byteLength(answered), text });
-      if (!bench.oneIn(3)) [answered, text] = [answered + text, ''];
-      if (bench.oneIn(2)) this.#proposals.shift()?.(bench.pick(['applied', 'unconfirmed', 'lost']));
-      this.#pass(bench.below(1500));
+    for (let beat = driver.below(12); beat >= 0; beat--) {
+      text += `${beat}ö`.repeat(1 + driver.below(driver.oneIn(8) ? maxOutputBytes / 4 : 10));
+      driver.pick(this.#keepers).write(task, fence, { offset: Buffer.byteLength(answered), text });
+      if (!driver.oneIn(3)) [answered, text] = [answered + text, ''];
+      if (driver.oneIn(2)) this.#proposals.shift()?.(driver.pick(['applied', 'unconfirmed', 'lost']));
+      this.#pass(driver.below(1500));
     }
     return answered + text;
   }
@@ -116,7 +116,7 @@ class Nodes {
   }
 
   #pass(ms: number): void {
-    this.#bench.ts += ms;
+    this.#driver.ts += ms;
     for (const keeper of this.#keepers) keeper.tick();
   }
 }

@@ -1,33 +1,33 @@
 import { taskId } from '../../src/core/ids.ts';
 import { defaultQueue, namedAgentOf } from '../../src/tasks/task.ts';
-import { put } from '../clients/work/steering.ts';
+import { put } from '../clients/work/queue-operator.ts';
 import { job } from '../clients/work/tenants.ts';
 import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
 import { hold } from '../violation.ts';
-import type { Bench } from './bench.ts';
+import type { StateDriver } from './state-driver.ts';
 
 /**
  * Requests for changes are repeated, meet a full queue, and arrive after their task was erased. Each revision must have
  * one review, and wait for the author of the change.
  */
-export function drillReviews(bench: Bench): void {
-  const [{ state, kept }, task, author] = [bench, taskId('change'), 'author'];
-  put(bench, defaultQueue, { keepMs: 0, maxWaiting: 3 });
-  bench.send(job(task, { type: 'job-a' }));
+export function drillReviews(driver: StateDriver): void {
+  const [{ state, kept }, task, author] = [driver, taskId('change'), 'author'];
+  put(driver, defaultQueue, { keepMs: 0, maxWaiting: 3 });
+  driver.send(job(task, { type: 'job-a' }));
   const change = { task, createdIndex: state.index, queue: defaultQueue, swarm: undefined, commit: 'c', author };
   const review = { op: 'ReviewChange', ...change, who: undefined, reason: 'why' } as const;
-  bench.send({ op: 'CancelTask', task });
+  driver.send({ op: 'CancelTask', task });
   for (let click = 0; click < 8; click++) {
-    if (bench.oneIn(3)) bench.send({ op: 'Tick' });
-    const revision = job(taskId(`revision-${bench.below(5)}`), { type: bench.pick(['job-a', 'job-a', 'job-b']) });
-    bench.send({ ...review, verdict: 'changes_requested', revisions: [revision] });
+    if (driver.oneIn(3)) driver.send({ op: 'Tick' });
+    const revision = job(taskId(`revision-${driver.below(5)}`), { type: driver.pick(['job-a', 'job-a', 'job-b']) });
+    driver.send({ ...review, verdict: 'changes_requested', revisions: [revision] });
     const asked = kept.flatMap((record) => (record.kind === 'review' ? [`${record.revision} for ${author}`] : [])).join();
     const waiting = [...state.tasks].flatMap((each) => (each.id === task ? [] : [`${each.id} for ${namedAgentOf(each)}`])).join();
     hold(asked === waiting, 'revisions-match-reviews', () => `the reviews name ${asked}, and the queue has ${waiting}`);
   }
   beginRoundTrip(state)();
-  bench.send({ op: 'EraseTasks', ids: [{ task }] });
+  driver.send({ op: 'EraseTasks', ids: [{ task }] });
   const before = kept.length;
-  bench.send({ ...review, verdict: 'approved', revisions: [] });
+  driver.send({ ...review, verdict: 'approved', revisions: [] });
   hold(kept.length === before, 'erased-stays-erased', () => 'a review was kept after the erasure');
 }

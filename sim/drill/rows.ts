@@ -11,9 +11,9 @@ import { failedStates } from '../../src/tasks/task.ts';
 import { registrationOf } from '../balance/bare-leader.ts';
 import { job } from '../clients/work/tenants.ts';
 import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
-import { RowBook } from '../invariants/tables/row-book.ts';
+import { RowChecker } from '../invariants/tables/row-checker.ts';
 import { hold } from '../violation.ts';
-import { Bench } from './bench.ts';
+import { StateDriver } from './state-driver.ts';
 
 const agent = agentId('clerk');
 const [table, list] = [taskId('table'), taskId('list')];
@@ -42,16 +42,16 @@ export const rowsLike = (model: Submission, after: number, count: number, closin
  * Submissions and revivals arrive again much later, as from a second client.
  */
 export function drillRows(random: Random, steps: number): void {
-  const bench = new Bench(random, { maxTerminal: 1, maxDead: 1, maxPurgedIds: 1 });
-  const { state } = bench;
-  const books = [new RowBook(table), new RowBook(list)];
+  const driver = new StateDriver(random, { maxTerminal: 1, maxDead: 1, maxPurgedIds: 1 });
+  const { state } = driver;
+  const checkers = [new RowChecker(table), new RowChecker(list)];
   const failed: Failed = new Map();
   const repeatable: Command[] = [];
-  bench.send({ ...registrationOf(agent), concurrency: 8, capabilities: ['job', ...instructionCapabilities] });
-  bench.onAccepted = (command, events) => {
-    if (command.op === 'PutBatchBudget') books.find(({ id }) => id === command.batch)?.onBudget(command.budget['usd'] ?? Infinity);
-    for (const book of books) book.take(events, command.op === 'RetryTask' || command.op === 'ReviveRows', state);
-    if (command.op === 'SubmitRows') books.find(({ id }) => id === table)?.onSubmitted(command, state);
+  driver.send({ ...registrationOf(agent), concurrency: 8, capabilities: ['job', ...instructionCapabilities] });
+  driver.onAccepted = (command, events) => {
+    if (command.op === 'PutBatchBudget') checkers.find(({ id }) => id === command.batch)?.onBudget(command.budget['usd'] ?? Infinity);
+    for (const checker of checkers) checker.take(events, command.op === 'RetryTask' || command.op === 'ReviveRows', state);
+    if (command.op === 'SubmitRows') checkers.find(({ id }) => id === table)?.onSubmitted(command, state);
     if (command.op === 'SubmitRows' || command.op === 'ReviveRows') repeatable.push(command);
     for (const task of state.tasks) {
       const { prompt, answerSchema } = textsOf(task, state);
@@ -67,21 +67,21 @@ export function drillRows(random: Random, steps: number): void {
     }
   };
   for (let step = 1; step <= steps; step++) {
-    bench.ts += 1000;
-    const command = bench.oneIn(6) ? bench.one(repeatable) : bench.oneIn(3) ? drawOrder(bench, failed) : drawWork(bench);
-    if (command !== undefined) bench.send(command);
+    driver.ts += 1000;
+    const command = driver.oneIn(6) ? driver.one(repeatable) : driver.oneIn(3) ? drawOrder(driver, failed) : drawWork(driver);
+    if (command !== undefined) driver.send(command);
     if (step % 30 === 0) beginRoundTrip(state)();
   }
 }
 
-function drawOrder(bench: Bench, failed: Failed): Command {
-  const { batches, tasks, index } = bench.state;
-  const batch = bench.pick([table, list]);
+function drawOrder(driver: StateDriver, failed: Failed): Command {
+  const { batches, tasks, index } = driver.state;
+  const batch = driver.pick([table, list]);
   const { submitted = 0, closings = 0, revivals = 0, isPaused = false } = batches.get(batch) ?? {};
   const rows = [...failed.values()]
     .filter(({ task }) => task.startsWith(batch) && tasks.get(task) === undefined)
-    .slice(0, 1 + bench.below(2));
-  if (rows.length > 0 && bench.oneIn(2))
+    .slice(0, 1 + driver.below(2));
+  if (rows.length > 0 && driver.oneIn(2))
     return {
       op: 'ReviveRows',
       batch,
@@ -92,12 +92,12 @@ function drawOrder(bench: Bench, failed: Failed): Command {
     };
   const spent = (batches.get(batch)?.usage.get('usd') ?? 0) / 1e6;
   const limit = batches.get(batch)?.budget?.limits['usd'];
-  if (limit === undefined ? bench.oneIn(4) : spent >= limit)
-    return { op: 'PutBatchBudget', batch, budget: { usd: spent + 1 + bench.below(15) } };
-  if (isPaused || bench.oneIn(6)) return { op: 'SteerBatch', batch, change: isPaused ? 'resume' : bench.pick(['pause', 'close']) };
-  if (tasks.live > 3) return { op: bench.pick(['CancelTask', 'RetryTask']), task: bench.pick([...tasks]).id };
+  if (limit === undefined ? driver.oneIn(4) : spent >= limit)
+    return { op: 'PutBatchBudget', batch, budget: { usd: spent + 1 + driver.below(15) } };
+  if (isPaused || driver.oneIn(6)) return { op: 'SteerBatch', batch, change: isPaused ? 'resume' : driver.pick(['pause', 'close']) };
+  if (tasks.live > 3) return { op: driver.pick(['CancelTask', 'RetryTask']), task: driver.pick([...tasks]).id };
   if (batch === table) {
-    const plain = rowsLike(job(table, { type: 'row', ...instructions }), submitted, 1 + bench.below(3), closings);
+    const plain = rowsLike(job(table, { type: 'row', ...instructions }), submitted, 1 + driver.below(3), closings);
     const command = { ...plain, cells: plain.rows.map((_, at) => cellsOfRow(submitted + at + 1) ?? ''), trialOf: 2000 };
     return command.rows.length === 3 && index % 2 === 0
       ? {
@@ -110,21 +110,21 @@ function drawOrder(bench: Bench, failed: Failed): Command {
   }
   const whole = (name: string) => ({
     ...job(taskId(`${list}.${index}${name}`), { type: 'row' }),
-    options: { batch, title: bench.maybe(2, name) },
+    options: { batch, title: driver.maybe(2, name) },
   });
   return { op: 'SubmitTasks', tasks: ['b', 'a'].map(whole) };
 }
 
-function drawWork(bench: Bench): Command {
-  const { tasks, registry } = bench.state;
-  const one = bench.one(tasks.held());
+function drawWork(driver: StateDriver): Command {
+  const { tasks, registry } = driver.state;
+  const one = driver.one(tasks.held());
   if (one === undefined) {
     const generation = registry.get(agent)?.generation ?? 0;
     return { op: 'AssignTasks', assignments: Array.from(tasks, ({ id }) => ({ task: id, agent, generation })) };
   }
-  const report = { task: one.id, fence: one.fence, usage: { usd: 1 + bench.below(5) } };
-  if (bench.oneIn(6)) return { op: 'ReportUsage', ...report };
-  return bench.oneIn(3)
+  const report = { task: one.id, fence: one.fence, usage: { usd: 1 + driver.below(5) } };
+  if (driver.oneIn(6)) return { op: 'ReportUsage', ...report };
+  return driver.oneIn(3)
     ? { op: 'FailTask', ...report, error: 'broken', retryable: false }
     : { op: 'CompleteTask', ...report, result: '1', model: modelOf('1') };
 }

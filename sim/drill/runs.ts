@@ -11,7 +11,7 @@ import { job } from '../clients/work/tenants.ts';
 import { differenceOf } from '../invariants/difference.ts';
 import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
 import { hold } from '../violation.ts';
-import { Bench } from './bench.ts';
+import { StateDriver } from './state-driver.ts';
 
 const agents = [agentId('plain'), agentId('strong')] as const;
 const queues = {
@@ -36,12 +36,12 @@ const stepsPerRound = 12;
  * one in which each task is a run of one. Choices, results, events and records must be equal. Returns the first.
  */
 export function drillRuns(random: Random, rounds: number): ClusterState {
-  const bench = new Bench(random, { maxTerminal: 12, maxPurgedIds: 15 });
-  const { state } = bench;
+  const driver = new StateDriver(random, { maxTerminal: 12, maxPurgedIds: 15 });
+  const { state } = driver;
   for (const agent of agents)
-    bench.send({ ...registrationOf(agent), concurrency: 4, ahead: 8, capabilities: agent === 'strong' ? ['job', 'gpu'] : ['job'] });
+    driver.send({ ...registrationOf(agent), concurrency: 4, ahead: 8, capabilities: agent === 'strong' ? ['job', 'gpu'] : ['job'] });
   for (const [queue, patch] of Object.entries(queues))
-    bench.send({ op: 'PutQueue', queue, patch: JSON.stringify(patch), paused: undefined, reason: undefined, who: undefined });
+    driver.send({ op: 'PutQueue', queue, patch: JSON.stringify(patch), paused: undefined, reason: undefined, who: undefined });
   const single = ClusterState.restore(state.snapshot(), state.limits);
   for (let round = 0; round < rounds; round++) {
     const restored = ClusterState.restore(state.snapshot(), state.limits);
@@ -50,9 +50,9 @@ export function drillRuns(random: Random, rounds: number): ClusterState {
       for (const task of single.tasks) task.shared = task.with({}).shared;
       // Not for the restored one: ties between queues depend on their order, which no snapshot has.
       holdEqual([single, state], (each) => choicesIn(each, step % 2));
-      const command = drawCommand(bench);
-      bench.ts += 100 * bench.below(3);
-      holdEqual([single, state, restored], (each) => effectOf(each, bench.ts, command));
+      const command = drawCommand(driver);
+      driver.ts += 100 * driver.below(3);
+      holdEqual([single, state, restored], (each) => effectOf(each, driver.ts, command));
     }
     holdEqual([single, state, restored], (each) => [each.tasks.liveText, each.tasks.liveOtherText, ...each.snapshot()]);
     endRoundTrip();
@@ -81,56 +81,56 @@ function effectOf(state: ClusterState, ts: number, command: Command): unknown {
 }
 
 /** Neighbours among the tasks that suit, with a few gaps and a few that don't suit. */
-function drawTasks(bench: Bench, suits: (task: Task) => boolean): readonly Task[] {
-  const all = [...bench.state.tasks].filter((task) => (suits(task) ? !bench.oneIn(12) : bench.oneIn(100)));
-  const part = all.slice(bench.below(1 + (all.length >> 1))).slice(0, 14);
-  return bench.oneIn(12) ? part.toReversed() : part;
+function drawTasks(driver: StateDriver, suits: (task: Task) => boolean): readonly Task[] {
+  const all = [...driver.state.tasks].filter((task) => (suits(task) ? !driver.oneIn(12) : driver.oneIn(100)));
+  const part = all.slice(driver.below(1 + (all.length >> 1))).slice(0, 14);
+  return driver.oneIn(12) ? part.toReversed() : part;
 }
 
 /** The order of the ids is not that of the tasks. */
-function drawSubmissions(bench: Bench): Command {
-  const shared = bench.pick(terms);
-  const commands = Array.from({ length: 1 + bench.below(10) }, (_, k) =>
-    job(taskId(`${(7 * k) % 10}-${bench.state.index}`), {
+function drawSubmissions(driver: StateDriver): Command {
+  const shared = driver.pick(terms);
+  const commands = Array.from({ length: 1 + driver.below(10) }, (_, k) =>
+    job(taskId(`${(7 * k) % 10}-${driver.state.index}`), {
       type: 'row',
       ...shared,
-      labels: bench.maybe(3, { row: `${k}` }),
-      correlation: bench.maybe(4, 'c'),
+      labels: driver.maybe(3, { row: `${k}` }),
+      correlation: driver.maybe(4, 'c'),
     }),
   );
   return { op: 'Batch', commands };
 }
 
-function drawAssignments(bench: Bench): Command {
-  const { id: agent, generation } = bench.pick([...bench.state.registry.all()]);
-  const assignments = drawTasks(bench, ({ state }) => state === 'pending').map(({ id }) => ({ task: id, agent, generation }));
-  return { op: 'AssignTasks', assignments, nodes: assignments.map(() => (bench.oneIn(12) ? 'n2' : 'n1')) };
+function drawAssignments(driver: StateDriver): Command {
+  const { id: agent, generation } = driver.pick([...driver.state.registry.all()]);
+  const assignments = drawTasks(driver, ({ state }) => state === 'pending').map(({ id }) => ({ task: id, agent, generation }));
+  return { op: 'AssignTasks', assignments, nodes: assignments.map(() => (driver.oneIn(12) ? 'n2' : 'n1')) };
 }
 
-function drawCommand(bench: Bench): Command {
-  if (bench.oneIn(5)) return drawSubmissions(bench);
-  const held = drawTasks(bench, ({ state }) => isHeld(state)).map(({ id, fence }) => ({
+function drawCommand(driver: StateDriver): Command {
+  if (driver.oneIn(5)) return drawSubmissions(driver);
+  const held = drawTasks(driver, ({ state }) => isHeld(state)).map(({ id, fence }) => ({
     task: id,
-    fence: fence + Number(bench.oneIn(20)),
+    fence: fence + Number(driver.oneIn(20)),
   }));
-  const one = bench.one(held);
-  if (one === undefined || bench.oneIn(5)) return drawAssignments(bench);
-  if (bench.oneIn(3)) {
+  const one = driver.one(held);
+  if (one === undefined || driver.oneIn(5)) return drawAssignments(driver);
+  if (driver.oneIn(3)) {
     const commands = held.map((each) => ({
       op: 'CompleteTask' as const,
       ...each,
       result: `${each.fence}`,
-      usage: bench.maybe(12, { usd: 2 }),
+      usage: driver.maybe(12, { usd: 2 }),
     }));
     return { op: 'Batch', commands };
   }
-  const task = bench.maybe(2, bench.one(bench.state.tasks)?.id) ?? one.task;
-  if (bench.oneIn(4)) return job(taskId(`after-${bench.state.index}`), { type: 'row', after: [task], deadlineMs: 500 });
-  return bench.pick<Command>([
+  const task = driver.maybe(2, driver.one(driver.state.tasks)?.id) ?? one.task;
+  if (driver.oneIn(4)) return job(taskId(`after-${driver.state.index}`), { type: 'row', after: [task], deadlineMs: 500 });
+  return driver.pick<Command>([
     { op: 'ReceiveTasks', tasks: held },
     { op: 'Tick' },
     { op: 'StartTask', ...one },
-    { op: 'FailTask', ...one, error: 'broken', retryable: !bench.oneIn(4) },
+    { op: 'FailTask', ...one, error: 'broken', retryable: !driver.oneIn(4) },
     { op: 'ExpireLeases', leases: held },
     { op: 'CancelTask', task },
     { op: 'RetryTask', task },

@@ -6,8 +6,8 @@ import { registrationOf } from '../balance/bare-leader.ts';
 import { job } from '../clients/work/tenants.ts';
 import { checkIndexes } from '../invariants/tables/indexes.ts';
 import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
-import { SourceBook } from '../invariants/tables/source-book.ts';
-import type { Bench } from './bench.ts';
+import { SourceChecker } from '../invariants/tables/source-checker.ts';
+import type { StateDriver } from './state-driver.ts';
 import { rowsLike } from './rows.ts';
 
 const batch = taskId('night');
@@ -15,10 +15,10 @@ const batch = taskId('night');
 const repositories = ['shop', 'blog'];
 
 /** The `HEAD` of a checkout is another one at each look. */
-const headOf = (bench: Bench, repository: string): TaskSource => ({
+const headOf = (driver: StateDriver, repository: string): TaskSource => ({
   repository,
   name: repository,
-  commit: `${bench.state.index}`.padStart(40, '0'),
+  commit: `${driver.state.index}`.padStart(40, '0'),
 });
 
 const registration = (repository: string): Command => ({
@@ -28,40 +28,42 @@ const registration = (repository: string): Command => ({
 });
 
 /** Workers of two repositories come and go, and take the rows of a batch from one of them, a third, or none. */
-export function drillSources(bench: Bench, steps: number): void {
-  const { state } = bench;
-  const source = bench.oneIn(4) ? undefined : { ...headOf(bench, bench.pick([...repositories, 'scripts'])), hadWorkers: bench.oneIn(4) };
-  for (const repository of repositories) bench.send(registration(repository));
-  bench.send(rowsLike({ ...job(batch, { type: 'fix' }), options: source && { source } }, 0, 12));
-  const book = new SourceBook(batch, source);
-  bench.onAccepted = (command) => book.take(command, state);
-  for (let step = 0; step < steps; step++) bench.send(bench.oneIn(6) ? drawOrder(bench) : drawWork(bench));
-  checkIndexes(state, bench.random);
+export function drillSources(driver: StateDriver, steps: number): void {
+  const { state } = driver;
+  const source = driver.oneIn(4)
+    ? undefined
+    : { ...headOf(driver, driver.pick([...repositories, 'scripts'])), hadWorkers: driver.oneIn(4) };
+  for (const repository of repositories) driver.send(registration(repository));
+  driver.send(rowsLike({ ...job(batch, { type: 'fix' }), options: source && { source } }, 0, 12));
+  const checker = new SourceChecker(batch, source);
+  driver.onAccepted = (command) => checker.take(command, state);
+  for (let step = 0; step < steps; step++) driver.send(driver.oneIn(6) ? drawOrder(driver) : drawWork(driver));
+  checkIndexes(state, driver.random);
   beginRoundTrip(state)();
 }
 
-function drawOrder(bench: Bench): Command {
-  const repository = bench.pick(repositories);
-  const agent = bench.state.registry.get(agentId(repository));
+function drawOrder(driver: StateDriver): Command {
+  const repository = driver.pick(repositories);
+  const agent = driver.state.registry.get(agentId(repository));
   if (agent === undefined) return registration(repository);
-  if (bench.oneIn(3)) return { op: 'DeregisterAgent', agent: agent.id, generation: agent.generation };
-  if (bench.oneIn(3)) return { op: 'SteerBatch', batch, change: 'resume' };
-  return { op: 'MoveSource', of: 'batch', id: batch, to: bench.maybe(2, headOf(bench, repository)) };
+  if (driver.oneIn(3)) return { op: 'DeregisterAgent', agent: agent.id, generation: agent.generation };
+  if (driver.oneIn(3)) return { op: 'SteerBatch', batch, change: 'resume' };
+  return { op: 'MoveSource', of: 'batch', id: batch, to: driver.maybe(2, headOf(driver, repository)) };
 }
 
-function drawWork(bench: Bench): Command {
-  const { tasks, registry, batches } = bench.state;
-  const task = bench.one(tasks.held());
-  if (task?.agent === undefined || bench.oneIn(5)) {
-    const agent = agentId(bench.pick(repositories));
+function drawWork(driver: StateDriver): Command {
+  const { tasks, registry, batches } = driver.state;
+  const task = driver.one(tasks.held());
+  if (task?.agent === undefined || driver.oneIn(5)) {
+    const agent = agentId(driver.pick(repositories));
     return {
       op: 'AssignTasks',
-      assignments: [{ task: bench.pick([...tasks]).id, agent, generation: registry.get(agent)?.generation ?? 0 }],
+      assignments: [{ task: driver.pick([...tasks]).id, agent, generation: registry.get(agent)?.generation ?? 0 }],
     };
   }
-  const [held, offer] = [{ task: task.id, fence: task.fence }, headOf(bench, task.agent)];
+  const [held, offer] = [{ task: task.id, fence: task.fence }, headOf(driver, task.agent)];
   const bound = repositoryAmong(task.requires);
-  if (bound === undefined || bench.oneIn(4)) return { op: 'BindTask', ...held, offer, adopt: bench.oneIn(2) };
-  if (bound !== offer.repository || bench.oneIn(2)) return { op: 'ReleaseTask', ...held };
-  return { op: 'ReportBaseFailure', ...held, commit: bench.maybe(4, offer.commit) ?? batches.get(batch)?.source?.commit ?? offer.commit };
+  if (bound === undefined || driver.oneIn(4)) return { op: 'BindTask', ...held, offer, adopt: driver.oneIn(2) };
+  if (bound !== offer.repository || driver.oneIn(2)) return { op: 'ReleaseTask', ...held };
+  return { op: 'ReportBaseFailure', ...held, commit: driver.maybe(4, offer.commit) ?? batches.get(batch)?.source?.commit ?? offer.commit };
 }

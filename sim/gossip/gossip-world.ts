@@ -12,7 +12,7 @@ import { GossipLiar } from '../attacks/gossip-liar.ts';
 import type { GossipPlan, PlannedWrite } from './gossip-plan.ts';
 import { clusterTag, encodeMessage, type GossipListener, GossipProcess } from './gossip-process.ts';
 import { LightSignatures } from './light-signatures.ts';
-import { Reunions } from './reunions.ts';
+import { MergeChecker } from './merge-checker.ts';
 
 export interface GossipCounts {
   messages: number;
@@ -32,7 +32,7 @@ export class GossipWorld implements GossipListener {
   readonly #random: Random;
   readonly #checks = new GossipChecks();
   /** Undefined with a liar, which can end a merge early. */
-  readonly #reunions: Reunions | undefined;
+  readonly #mergeChecker: MergeChecker | undefined;
   readonly #processes = new Map<NodeId, GossipProcess>();
   readonly #ids: readonly NodeId[];
   readonly #keys: readonly string[];
@@ -64,7 +64,7 @@ export class GossipWorld implements GossipListener {
       this.#processes.set(id, new GossipProcess({ ...parts, clockOffsetMs: plan.clockOffsetsMs[i] ?? 0 }));
     }
     const liar = plan.liar === undefined ? undefined : this.#ids[plan.liar];
-    this.#reunions = liar === undefined ? new Reunions() : undefined;
+    this.#mergeChecker = liar === undefined ? new MergeChecker() : undefined;
     this.#liar = liar === undefined ? undefined : { id: liar, lies: new GossipLiar(liar, sealerOf(liar), random) };
   }
 
@@ -97,7 +97,7 @@ export class GossipWorld implements GossipListener {
   runOn(ms: number): void {
     this.#runUntil(this.#nowMs + ms);
     hold(this.difference() === undefined, 'converged', () => `the nodes no longer agree: ${this.difference()}`);
-    this.#reunions?.end();
+    this.#mergeChecker?.end();
     this.#checks.end(defined(this.#running[0], 'all run'), new Set(this.#lifeOf.values()));
   }
 
@@ -148,7 +148,7 @@ export class GossipWorld implements GossipListener {
     if (read === undefined) return process.driver.onFrame(from, frame);
     if (to === this.#liar?.id) this.#liar.lies.hear(read.message);
     const verdict = process.driver.onMessage(from, read.message, read.hops);
-    this.#reunions?.delivered(from, to, sentUs);
+    this.#mergeChecker?.delivered(from, to, sentUs);
     const isRefused = verdict?.type === 'ignored' && verdict.why === 'flood';
     hold(!isRefused || from === this.#liar?.id, 'fair-budgets', () => `${to} refuses gossip of ${from}, which is honest`);
   }
@@ -173,7 +173,7 @@ export class GossipWorld implements GossipListener {
     this.#crash(id, 0);
     this.#removed = id;
     this.#lifeOf.delete(id);
-    this.#reunions?.remove(id);
+    this.#mergeChecker?.remove(id);
     const members = this.#ids.filter((member) => member !== id);
     for (const [at, member] of this.#ids.entries())
       this.queue.after((lagsMs[at] ?? 0) * 1000, () => this.#process(member).setMembers(members));
@@ -196,7 +196,7 @@ export class GossipWorld implements GossipListener {
     if (process.gossip === undefined || this.#isCalm) return;
     this.counts.crashes++;
     this.trace.event('crash', this.#ids.indexOf(id));
-    this.#reunions?.crash(process);
+    this.#mergeChecker?.crash(process);
     process.crash();
     for (const peer of this.#processes.values()) peer.onLink(id, false);
     this.queue.after(downMs * 1000, () => {
@@ -213,8 +213,8 @@ export class GossipWorld implements GossipListener {
         if (i === j || was === is) continue;
         const [process, peer] = [this.#process(a), this.#process(b)];
         process.onLink(b, is && peer.gossip !== undefined);
-        if (is) this.#reunions?.meet(process, peer, this.queue.nowUs);
-        else this.#reunions?.part(process, b);
+        if (is) this.#mergeChecker?.meet(process, peer, this.queue.nowUs);
+        else this.#mergeChecker?.part(process, b);
       }
     }
   }

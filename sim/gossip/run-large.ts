@@ -70,13 +70,13 @@ class LargeRun {
   /** Returns the time from the end of the cut until no node doubts another. */
   cut(): number {
     const { world } = this;
-    const [lonely, far] = [this.#anyOf(this.#honest), new Set(world.ids.filter(() => this.#random.below(2) === 0))];
+    const [cutOff, far] = [this.#anyOf(this.#honest), new Set(world.ids.filter(() => this.#random.below(2) === 0))];
     this.#isLying = true;
-    world.hears = (a, b) => !(a === lonely && far.has(b)) && !(b === lonely && far.has(a));
+    world.hears = (a, b) => !(a === cutOff && far.has(b)) && !(b === cutOff && far.has(a));
     world.run(5000);
     world.hears = () => true;
-    const calmMs = this.#settle(10_000, `the cut of ${lonely}`);
-    const linked = new Set(this.#honest.filter((id) => id !== lonely));
+    const calmMs = this.#settle(10_000, `the cut of ${cutOff}`);
+    const linked = new Set(this.#honest.filter((id) => id !== cutOff));
     for (const { by, peer, state } of world.news)
       if (linked.has(by) && linked.has(peer))
         hold(state !== 'down', 'liars-kill-nobody', () => `${by} declares ${peer} down, which is well`);

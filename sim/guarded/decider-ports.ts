@@ -2,7 +2,7 @@ import type { NodeId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Machine } from '../world/machine.ts';
-import type { Minutes } from './minutes.ts';
+import type { VoteChecker } from './vote-checker.ts';
 import type { Signers } from './signers.ts';
 
 /** The world as the clients that decide see it. */
@@ -10,7 +10,7 @@ export interface DeciderPorts {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly signers: Signers;
-  readonly minutes: Minutes;
+  readonly voteChecker: VoteChecker;
   /** The nodes that are neither down nor paused. */
   running(): readonly Machine[];
   isLying(node: NodeId): boolean;

@@ -10,7 +10,7 @@ import { moreSeats } from '../attacks/lies.ts';
 import { hold } from '../violation.ts';
 import type { Machine } from '../world/machine.ts';
 import type { DeciderPorts } from './decider-ports.ts';
-import { Holders } from './holders.ts';
+import { ShareHolders } from './share-holders.ts';
 import { rules } from './signers.ts';
 import { castBallots, type Certified, openVote, contextOf, requestOf } from './votes-of-clients.ts';
 
@@ -25,7 +25,7 @@ export class Deciders {
   /** Commands that were acknowledged. */
   carriedOut = 0;
   readonly #ports: DeciderPorts;
-  readonly #holders: Holders;
+  readonly #holders: ShareHolders;
   /** The newest certificates: liars reuse them. */
   #held: Certified[] = [];
   /** Changes that were put to a vote. An approved one must be made, because its epoch can have no other successor. */
@@ -33,7 +33,7 @@ export class Deciders {
 
   constructor(ports: DeciderPorts) {
     this.#ports = ports;
-    this.#holders = new Holders(ports);
+    this.#holders = new ShareHolders(ports);
   }
 
   start(count: number): void {

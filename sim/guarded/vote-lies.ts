@@ -9,11 +9,11 @@ import { defined } from '../../src/core/assert.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Voting } from '../../src/voting/votes.ts';
-import { wordOf } from '../votes/frames/watcher.ts';
+import { messageIn } from '../votes/frames/frame-observer.ts';
 import { Liar } from '../votes/liar.ts';
-import type { Forge } from '../votes/seals.ts';
+import type { Forge } from '../votes/light-notary.ts';
 import { macKeyOf, simulatedHashes as hashes, simulatedSign } from '../world/vote-keys.ts';
-import type { Minutes } from './minutes.ts';
+import type { VoteChecker } from './vote-checker.ts';
 
 /**
  * An attacker's lies about votes. It rewrites the frames of its own node and gives them valid MACs. They then carry the
@@ -21,13 +21,13 @@ import type { Minutes } from './minutes.ts';
  */
 export class VoteLies {
   readonly #self: NodeId;
-  readonly #minutes: Minutes;
+  readonly #voteChecker: VoteChecker;
   readonly #random: Random;
   readonly #liars = new Map<ProposalId, Liar | 'silent'>();
 
-  constructor(self: NodeId, minutes: Minutes, random: Random) {
+  constructor(self: NodeId, voteChecker: VoteChecker, random: Random) {
     this.#self = self;
-    this.#minutes = minutes;
+    this.#voteChecker = voteChecker;
     this.#random = random;
   }
 
@@ -45,12 +45,12 @@ export class VoteLies {
 
   #twist(record: FrameRecord, member: MemberIndex, to: MemberIndex, configuration: EpochConfiguration): readonly Uint8Array[] {
     if (record.type === 'attestation') return this.#attestations(record.attestation, configuration).map(encodeRecord);
-    const word = wordOf(record);
-    const liar = word && this.#liarIn(word.id, member);
-    if (word === undefined || liar === undefined) return [encodeRecord(record)];
+    const carried = messageIn(record);
+    const liar = carried && this.#liarIn(carried.id, member);
+    if (carried === undefined || liar === undefined) return [encodeRecord(record)];
     if (liar === 'silent') return [];
-    const said = [...liar.twist({ to, message: word.message }), ...liar.mischief()];
-    return said.filter((one) => one.to === to).map(({ message }) => encodeMessage(word.id, message));
+    const said = [...liar.twist({ to, message: carried.message }), ...liar.extraLies()];
+    return said.filter((one) => one.to === to).map(({ message }) => encodeMessage(carried.id, message));
   }
 
   #attestations(own: SignedAttestation, configuration: EpochConfiguration): readonly FrameRecord[] {
@@ -68,7 +68,7 @@ export class VoteLies {
   }
 
   #liarIn(id: ProposalId, member: MemberIndex): Liar | 'silent' | undefined {
-    const vote = this.#minutes.votes.get(id);
+    const vote = this.#voteChecker.votes.get(id);
     if (vote === undefined || this.#liars.has(id)) return this.#liars.get(id);
     const { items, options, minSupport } = vote.proposal;
     const random = this.#random;
@@ -77,8 +77,8 @@ export class VoteLies {
       motion: { proposal: id, n: vote.n, items: items.length, options: options.length, minSupport },
       firstLeader: Number.parseInt(id.slice(0, 8), 16),
       random,
-      seals: this.#forge,
-      sight: () => ({ statements: vote.statements, ballots: [...vote.ballots.values()] }),
+      notary: this.#forge,
+      overheard: () => ({ statements: vote.statements, ballots: [...vote.ballots.values()] }),
     });
     return this.#liars.set(id, random.below(4) === 0 ? 'silent' : liar).get(id);
   }

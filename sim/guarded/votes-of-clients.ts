@@ -28,12 +28,17 @@ export const requestOf = ({ kind, subject, payload }: GuardedAction, timeoutMs: 
 });
 
 /** Opens a vote at a node. Calls `done` with its certificate, unless the node ends before or the vote becomes void. */
-export function openVote({ random, minutes }: DeciderPorts, node: Machine, action: GuardedAction, done: (vote: Certified) => void): void {
+export function openVote(
+  { random, voteChecker }: DeciderPorts,
+  node: Machine,
+  action: GuardedAction,
+  done: (vote: Certified) => void,
+): void {
   const follow = (first: string): void => {
     const { id = first, state, certificate } = node.votes?.view(first) ?? {};
     if (state === 'open') node.votes?.onCertified(id, () => follow(first));
     if (certificate === undefined || node.votes === undefined) return;
-    minutes.checkCertificate(node.id, node.votes, certificate);
+    voteChecker.checkCertificate(node.id, node.votes, certificate);
     done({ id, action, bytes: encodeCertificate(certificate) });
   };
   node.votes?.open(requestOf(action, 300 + random.below(3000)), undefined, (answer) => {
@@ -47,16 +52,16 @@ export function openVote({ random, minutes }: DeciderPorts, node: Machine, actio
  * the time to vote.
  */
 export function castBallots(ports: DeciderPorts): void {
-  const { queue, random, minutes } = ports;
+  const { queue, random, voteChecker } = ports;
   for (const { id, votes } of ports.running()) {
     if (votes === undefined) continue;
-    minutes.checkEvidence(id, votes);
-    minutes.checkLastChange(id, votes);
+    voteChecker.checkEvidence(id, votes);
+    voteChecker.checkLastChange(id, votes);
     const cast = (vote: VoteView | undefined): void => {
       if (vote === undefined) return;
       let isRefused = false;
       votes.cast(vote.id, random.below(8) === 0 ? 'reject' : approval, ({ ok }) => void (isRefused = !ok));
-      if (!isRefused) minutes.ballotsInTime.onTaken(id, vote);
+      if (!isRefused) voteChecker.ballotsInTime.onTaken(id, vote);
     };
     for (const question of votes.questionsFor(capabilities)) if (!isSlow(question) && random.below(2) === 0) cast(votes.view(question.id));
     if (random.below(8) === 0) for (const vote of votes.list(votes.counters.open)) if (isSlow(vote) && random.below(3) === 0) cast(vote);

@@ -4,9 +4,9 @@ import type { ClusterState } from '../../src/state/state.ts';
 import { defaultLimits } from '../../src/tasks/limits.ts';
 import { isHeld, isTerminal, type TaskOptions, type TaskState } from '../../src/tasks/task.ts';
 import { hold } from '../violation.ts';
-import { type Deed, type Invariant, isRealState, type NodeView } from './invariant.ts';
-import type { TaskEvent } from './steps/diaries.ts';
-import { submissionsIn } from './work/book.ts';
+import { type AppliedCommand, type Invariant, isRealState, type NodeView } from './invariant.ts';
+import type { TaskEvent } from '../model/step-model.ts';
+import { submissionsIn } from '../model/queue-model.ts';
 
 interface Runner {
   readonly race: Race;
@@ -37,11 +37,11 @@ export class AnswersAgree implements Invariant {
     this.#batch = batch;
   }
 
-  onCommand({ replica: { state } }: NodeView, deed: Deed): void {
-    if (deed.isFirst && isRealState(state)) this.take(deed, state);
+  onCommand({ replica: { state } }: NodeView, applied: AppliedCommand): void {
+    if (applied.isFirst && isRealState(state)) this.take(applied, state);
   }
 
-  take({ command: { command }, effects, isStateAhead }: Deed, state: ClusterState): void {
+  take({ command: { command }, effects, isStateAhead }: AppliedCommand, state: ClusterState): void {
     const events = effects.filter((event) => event.kind === 'task');
     for (const event of events) this.#onEvent(event, command, state);
     if (events.length > 0 && isStateAhead !== true) this.#checkOpenRaces(state);

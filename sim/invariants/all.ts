@@ -54,7 +54,7 @@ export const allInvariants = (facts: Facts): readonly Invariant[] => [
   new SameLogSameState(),
   new AuditsAgree(facts),
   new OwnSessions(),
-  new Dedupe(facts.hasGuests !== true),
+  new Dedupe(facts.hasUserClients !== true),
   new KeysAreRemembered(),
   new RepeatsAreAnsweredAlike(),
   new WatchersMissNothing(),

@@ -1,10 +1,10 @@
 import { defaultTimeouts, type Plan } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 import { requestOf } from './requests.ts';
-import type { TreatmentPorts } from './treatment.ts';
+import type { ServiceQualityPorts } from './service-quality.ts';
 
-type CopyPorts = Pick<TreatmentPorts, 'nowUs' | 'hadLiars'>;
+type CopyPorts = Pick<ServiceQualityPorts, 'nowUs' | 'hadLiars'>;
 
 /** A large value gets the time that it takes at 2 Mbit/s. */
 const bytesPerMs = 256;
@@ -54,7 +54,7 @@ export class OneCopy implements Invariant {
     this.#rate = Math.max(this.#rate, 1 + percent / 100);
   }
 
-  onCommand(_node: NodeView, { index, command: sent, isFirst, place = 0 }: Deed): void {
+  onCommand(_node: NodeView, { index, command: sent, isFirst, place = 0 }: AppliedCommand): void {
     // A batch is sent as a whole, so its first command stands for it.
     if (place > 0) return;
     // Liars repeat what they have heard.

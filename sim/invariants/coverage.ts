@@ -1,5 +1,5 @@
 import type { LogFields } from '../../src/core/logger.ts';
-import type { Deed } from './invariant.ts';
+import type { AppliedCommand } from './invariant.ts';
 
 /** Names of nodes, numbers and hashes, and lists of them. They would make each copy of a message a new one. */
 const variable = /\b(?:n?\d[\w.]*|[\da-f]{8,}|12D3\w+)\b(?:(?:,| and|) (?:n\d+|12D3\w+)\b)*/g;
@@ -18,7 +18,7 @@ export class Coverage {
     this.#messages.add(details.length === 0 ? message : `${message}: ${details.join(', ')}`);
   }
 
-  applied({ command: { command }, result, effects }: Deed): void {
+  applied({ command: { command }, result, effects }: AppliedCommand): void {
     this.#seen.add(`command ${command.op} ${result.ok ? 'ok' : result.failure.code}`);
     for (const event of effects)
       if (event.kind === 'task') this.#seen.add(event.reason === undefined ? `task ${event.state}` : `task ${event.state} ${event.reason}`);

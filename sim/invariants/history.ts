@@ -4,7 +4,7 @@ import type { SaveBatch } from '../../src/storage/store.ts';
 import type { HistoryRecord, RecordPosition } from '../../src/tasks/history-records.ts';
 import type { RecordStretch } from '../../src/wire/history-block.ts';
 import { hold } from '../violation.ts';
-import { type Deed, type Invariant, isRealState, type NodeView } from './invariant.ts';
+import { type AppliedCommand, type Invariant, isRealState, type NodeView } from './invariant.ts';
 
 // The invariants of docs/decisions/0057-history-beside-the-state.md.
 
@@ -61,7 +61,7 @@ export class HistoryIsOfTheLog implements Invariant {
     }
   }
 
-  onCommand({ replica }: NodeView, { command: { command }, result, isFirst }: Deed): void {
+  onCommand({ replica }: NodeView, { command: { command }, result, isFirst }: AppliedCommand): void {
     if (!isFirst || !result.ok) return;
     const { ids, floorTs } = this.erased;
     if (command.op === 'EraseTasks') this.erased = { ids: new Set([...ids, ...command.ids.map(({ task }) => task)]), floorTs };

@@ -1,7 +1,7 @@
 import type { LogIndex } from '../../src/core/ids.ts';
 import { defaultLimits } from '../../src/tasks/limits.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 /** True if idempotency keys may expire within a run. */
 export const doKeysExpire = (limits: { readonly idempotencyMs?: number } | undefined): boolean =>
@@ -18,7 +18,7 @@ export class KeysAreRemembered implements Invariant {
   /** Number of keys after the previous command. */
   #size = 0;
 
-  onCommand({ replica: { state } }: NodeView, { index, command: { command, idempotencyKey: key }, result, isFirst }: Deed): void {
+  onCommand({ replica: { state } }: NodeView, { index, command: { command, idempotencyKey: key }, result, isFirst }: AppliedCommand): void {
     const { ts = 0, limits, idempotency } = state;
     if (!isFirst || limits === undefined || idempotency === undefined || !doKeysExpire(limits)) return;
     if (command.op === 'Tick' && result.ok) this.#afterTick(new Map(idempotency), ts, limits.idempotencyMs);

@@ -64,7 +64,7 @@ export interface NodeView {
 /** Facts shared by all invariants. They are updated before the invariants are called. */
 export interface Facts {
   /** True if the clients are not the simulator's own, and write what they like. */
-  readonly hasGuests?: boolean | undefined;
+  readonly hasUserClients?: boolean | undefined;
   /** The nodes' heartbeat, if the plan sets one. */
   readonly heartbeatMs?: number | undefined;
   readonly agreed: AgreedLog;
@@ -77,7 +77,7 @@ export interface Facts {
 }
 
 /** One command applied on a node. `isFirst`: no other node had applied it before. */
-export interface Deed {
+export interface AppliedCommand {
   readonly index: LogIndex;
   readonly command: SessionCommand;
   readonly result: CommandResult;
@@ -134,7 +134,7 @@ export interface Invariant {
   onStep?(node: NodeView, from: NodeId, message: RaftMessage): void;
   /** The node's commit index has moved to this index. */
   onCommitted?(node: NodeView, index: LogIndex): void;
-  onCommand?(node: NodeView, deed: Deed): void;
+  onCommand?(node: NodeView, applied: AppliedCommand): void;
   /** A guarded entry was applied or rejected. Called before `onApplied` for the entry. */
   onGuarded?(node: NodeView, entry: Entry, result: CommandResult): void;
   onApplied?(node: NodeView, entry: Entry, isFirst: boolean): void;

@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId } from '../../src/core/ids.ts';
 import type { ClusterState } from '../../src/state/state.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 /**
  * A join token admits the first node that uses it before it expires by the log's time, and no other (docs/security.md).
@@ -24,7 +24,7 @@ export class TokenAdmitsOne implements Invariant {
     this.#stateOf = stateOf;
   }
 
-  onCommand({ id }: NodeView, { index, command: { command }, result, isFirst }: Deed): void {
+  onCommand({ id }: NodeView, { index, command: { command }, result, isFirst }: AppliedCommand): void {
     if (!isFirst || index <= this.#index) return;
     const { ts, members } = this.#stateOf(id);
     [this.#index, this.#ts] = [index, ts];

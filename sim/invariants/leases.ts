@@ -1,7 +1,7 @@
 import type { AgentId } from '../../src/core/ids.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { evaluated, hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 /** A leader whose clock is faster than this may end leases and seats early. The docs promise nothing then. */
 const maxDriftPercent = 20;
@@ -41,7 +41,7 @@ export class LeasesHold implements Invariant {
     };
   }
 
-  onCommand(_node: NodeView, { command: { command }, result, effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { command: { command }, result, effects, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     if (command.op === 'ReceiveTasks' && result.ok) for (const { fence } of command.tasks) this.#received.add(fence);
     for (const event of effects) {
@@ -94,7 +94,7 @@ export class SeatsHold implements Invariant {
     };
   }
 
-  onCommand(_node: NodeView, { command: { command }, effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { command: { command }, effects, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     for (const event of effects) {
       if (event.kind !== 'seat') continue;

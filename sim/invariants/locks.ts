@@ -1,6 +1,6 @@
 import type { LogIndex } from '../../src/core/ids.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 interface Place {
   readonly id: string;
@@ -31,9 +31,9 @@ export class LocksGoInOrder implements Invariant {
   readonly name = 'locks-go-in-order';
   readonly #lines = new Map<string, Line>();
 
-  onCommand(_node: NodeView, deed: Deed): void {
-    const { index, result, effects, isFirst } = deed;
-    const { command } = deed.command;
+  onCommand(_node: NodeView, applied: AppliedCommand): void {
+    const { index, result, effects, isFirst } = applied;
+    const { command } = applied.command;
     // The repeat of a command has the result of the first.
     if (!isFirst || result.index !== index) return;
     if ('ifHeld' in command && command.ifHeld !== undefined) {
@@ -42,7 +42,7 @@ export class LocksGoInOrder implements Invariant {
       const isWrong = result.ok ? !isHeld : isHeld && result.failure.code === 'lock_lost';
       hold(!isWrong, 'only-holders-write', () => `a write under fence ${fence} of ${name} was ${result.ok ? 'taken' : 'refused'}`);
     }
-    const changed = result.ok ? this.#follow(deed) : [];
+    const changed = result.ok ? this.#follow(applied) : [];
     for (const event of effects)
       if (event.kind === 'lock' && event.change === 'granted') this.#grant(event.lock, event.number, event.ts, event.fence);
     for (const name of changed) {
@@ -57,7 +57,7 @@ export class LocksGoInOrder implements Invariant {
   }
 
   /** Returns the locks whose lines may have changed. */
-  #follow({ command: { command, by }, index: number, effects }: Deed): readonly string[] {
+  #follow({ command: { command, by }, index: number, effects }: AppliedCommand): readonly string[] {
     if (command.op === 'TakeTicket') {
       const line = this.#lineOf(command.lock);
       if (line.places.length === 0) line.slots = command.slots;

@@ -13,7 +13,7 @@ import type { Requests } from '../../src/replica/requests/requests.ts';
 import type { Question, Reply } from '../../src/wire/questions.ts';
 import { AgreedLog, fingerprint } from './agreed-log.ts';
 import { allInvariants } from './all.ts';
-import { deedsIn } from './batch-deeds.ts';
+import { splitBatch } from './command-batches.ts';
 import { Coverage } from './coverage.ts';
 import { Disk } from './disk.ts';
 import type { Invariant, KeyRead, NodeView, ReplicaView, WatchMark } from './invariant.ts';
@@ -75,18 +75,18 @@ export class Observer {
   readonly #permits = new Set<string>();
   /** Undefined if the parts of the nodes are not checked. */
   partFacts: PartFacts | undefined;
-  #tell: ReturnType<typeof audiences>;
+  #tell: ReturnType<typeof listenersByHook>;
 
-  constructor(nodes: readonly NodeId[], founding: Configuration, more: readonly Invariant[], hasGuests = false, heartbeatMs?: number) {
+  constructor(nodes: readonly NodeId[], founding: Configuration, more: readonly Invariant[], hasUserClients = false, heartbeatMs?: number) {
     this.#nodes = new Map(nodes.map((id) => [id, new Watched(id)]));
     this.#agreed = new AgreedLog(founding);
     const disks = new Map([...this.#nodes].map(([id, { disk }]) => [id, disk]));
     const all = [
-      ...allInvariants({ agreed: this.#agreed, disks, rewritten: this.#rewritten, attackers: this.attackers, hasGuests, heartbeatMs }),
+      ...allInvariants({ agreed: this.#agreed, disks, rewritten: this.#rewritten, attackers: this.attackers, hasUserClients, heartbeatMs }),
       ...more,
     ];
     this.invariants = namesOf(all);
-    this.#tell = audiences(all);
+    this.#tell = listenersByHook(all);
   }
 
   get agreed(): AgreedLog {
@@ -97,7 +97,7 @@ export class Observer {
   keepOnly(kept: readonly Invariant[]): void {
     this.invariants = namesOf(kept);
     this.partFacts = undefined;
-    this.#tell = audiences(kept);
+    this.#tell = listenersByHook(kept);
   }
 
   /** Checks single parts of each node too. Call it before the first node starts. */
@@ -107,7 +107,7 @@ export class Observer {
 
   /** Adds an invariant that needs only the events from now on. */
   add(invariant: Invariant): void {
-    for (const [hook, audience] of Object.entries(this.#tell)) if (hook in invariant) audience.push(invariant);
+    for (const [hook, listeners] of Object.entries(this.#tell)) if (hook in invariant) listeners.push(invariant);
   }
 
   // Nodes.
@@ -162,9 +162,9 @@ export class Observer {
       },
       onCommand: (index, command, result, effects) => {
         if (node.isRewritten) return;
-        const deed = { index, command, result, effects, isFirst: index > this.#agreed.lastIndex };
-        if (deed.isFirst) this.coverage.applied(deed);
-        for (const one of deedsIn(deed)) for (const each of onCommand) each.onCommand?.(node, one);
+        const applied = { index, command, result, effects, isFirst: index > this.#agreed.lastIndex };
+        if (applied.isFirst) this.coverage.applied(applied);
+        for (const one of splitBatch(applied)) for (const each of onCommand) each.onCommand?.(node, one);
       },
       onGuarded: (entry, result) => {
         for (const each of onGuarded) each.onGuarded?.(node, entry, result);
@@ -397,7 +397,7 @@ function voteIn(
 const namesOf = (all: readonly Invariant[]): readonly string[] => all.map(({ name }) => name).filter((name) => name !== '');
 
 /** Lists for each hook the invariants that have it. */
-function audiences(all: readonly Invariant[]) {
+function listenersByHook(all: readonly Invariant[]) {
   const of = (hook: keyof Invariant): Invariant[] => all.filter((each) => each[hook] !== undefined);
   return {
     onStart: of('onStart'),

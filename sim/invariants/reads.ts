@@ -3,7 +3,7 @@ import type { RaftMessage } from '../../src/raft/messages.ts';
 import type { ClusterState } from '../../src/state/state.ts';
 import { defaultTimeouts, type Plan, type Timeouts } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, KeyRead, NodeView, WatchMark } from './invariant.ts';
+import type { AppliedCommand, Invariant, KeyRead, NodeView, WatchMark } from './invariant.ts';
 import { isQuorum } from './quorums.ts';
 
 /**
@@ -65,7 +65,7 @@ export class ReadsAreConfirmed implements Invariant {
   /** The longest promise of an honest voter, by a clock that is a fifth slow. */
   #leaseUs = 0;
   /** By leader: its term, and when a successor got its order to campaign. Voters are free from then on. */
-  readonly #reigns = new Map<NodeId, { readonly term: Term; handedUs?: number }>();
+  readonly #leaderships = new Map<NodeId, { readonly term: Term; handedUs?: number }>();
 
   constructor(nowUs: () => number, isAttacker: (node: NodeId) => boolean) {
     this.#nowUs = nowUs;
@@ -75,8 +75,8 @@ export class ReadsAreConfirmed implements Invariant {
   onMessage(node: NodeView, from: NodeId, message: RaftMessage): void {
     if (message.type === 'Heartbeat') this.#heardUs.set(node.id, this.#nowUs());
     if (message.type === 'TimeoutNow' && !this.#isAttacker(from)) {
-      const reign = this.#reigns.get(from);
-      if (reign?.term === message.term) reign.handedUs ??= this.#nowUs();
+      const leadership = this.#leaderships.get(from);
+      if (leadership?.term === message.term) leadership.handedUs ??= this.#nowUs();
     }
     if (message.type !== 'HeartbeatResponse') return;
     if (!this.#isAttacker(from)) this.#leaseUs = Math.max(this.#leaseUs, (1000 * message.leaseMs) / 0.8);
@@ -85,7 +85,7 @@ export class ReadsAreConfirmed implements Invariant {
   }
 
   onElected(node: NodeView): void {
-    this.#reigns.set(node.id, { term: node.replica.raft.term });
+    this.#leaderships.set(node.id, { term: node.replica.raft.term });
     this.#confirm(node);
   }
 
@@ -100,7 +100,7 @@ export class ReadsAreConfirmed implements Invariant {
   }
 
   isConfirmed(leader: NodeId, sinceUs: number): boolean {
-    const leaseUs = sinceUs <= (this.#reigns.get(leader)?.handedUs ?? Infinity) ? this.#leaseUs : 0;
+    const leaseUs = sinceUs <= (this.#leaderships.get(leader)?.handedUs ?? Infinity) ? this.#leaseUs : 0;
     return (this.#confirmedUs.get(leader) ?? -Infinity) + leaseUs >= sinceUs;
   }
 
@@ -141,7 +141,7 @@ export class ReadsMatchLog implements Invariant {
   readonly name = 'reads-match-log';
   readonly #keys = new Map<string, KeyVersion[]>();
 
-  onCommand(_node: NodeView, { index, command: { command }, effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { index, command: { command }, effects, isFirst }: AppliedCommand): void {
     if (!isFirst || effects.length === 0) return;
     const changes = command.op === 'TransactKeys' ? command.changes : command.op === 'PutKey' ? [command] : [];
     const values = new Map(changes.map(({ key, value }) => [key, value]));

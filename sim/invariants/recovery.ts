@@ -4,7 +4,7 @@ import type { ClusterState } from '../../src/state/state.ts';
 import { skipAhead } from '../../src/state/successor.ts';
 import { fenceOf, indexOfFence } from '../../src/tasks/task.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 /**
  * The fences of a recovered cluster are above all that the old one has given out, and exact (docs/recovery.md). It
@@ -15,7 +15,7 @@ export class RecoveredFencesAreHigher implements Invariant {
   #survivor: LogIndex | undefined;
   #highest = 0;
 
-  onCommand(_node: NodeView, { index, effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { index, effects, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     this.#survivor ??= index;
     for (const event of effects) if ('fence' in event) this.#highest = Math.max(this.#highest, event.fence ?? 0);

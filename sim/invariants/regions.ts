@@ -4,7 +4,7 @@ import type { Configuration } from '../../src/raft/messages.ts';
 import { defaultTimeouts, type Plan } from '../plan/plan.ts';
 import { seatsIn } from '../plan/regions.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 /**
  * A whole layout that promises to survive a region keeps a majority without any one region, and in a guarded cluster a
@@ -32,7 +32,7 @@ class LayoutSurvives implements Invariant {
     this.#check();
   }
 
-  onCommand(_node: NodeView, { command: { command }, result, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { command: { command }, result, isFirst }: AppliedCommand): void {
     if (!isFirst || !result.ok || command.op !== 'PutLayout') return;
     this.#layout = command.layout;
     this.#check();

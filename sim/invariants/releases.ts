@@ -4,7 +4,7 @@ import type { Configuration, Entry } from '../../src/raft/messages.ts';
 import { notYetKnown } from '../../src/state/commands.ts';
 import type { Plan } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 /** Facts about the machines and their operator. */
 export class ReleaseFacts {
@@ -38,7 +38,7 @@ class MembersKnowTheVersion implements Invariant {
     if (isFirst) for (const node of heard.keys()) if (!members(configuration).includes(node)) heard.delete(node);
   }
 
-  onCommand({ replica: { raft } }: NodeView, { index, command: { command }, isFirst }: Deed): void {
+  onCommand({ replica: { raft } }: NodeView, { index, command: { command }, isFirst }: AppliedCommand): void {
     if (!isFirst || command.op !== 'SetStateVersion') return;
     const facts = this.#facts;
     const { voters, learners } = raft.configuration;
@@ -69,7 +69,7 @@ class NothingIsSkipped implements Invariant {
     this.#hasLiars = hasLiars;
   }
 
-  onCommand(_node: NodeView, { index, command: { command }, result, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { index, command: { command }, result, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     const isKnown = notYetKnown(command, this.#version) === undefined;
     hold(isKnown || this.#hasLiars(), this.name, () => `${command.op} at ${index} is above state version ${this.#version}`);

@@ -6,9 +6,9 @@ import type { SaveBatch } from '../../src/storage/store.ts';
 import { decodeEntry } from '../../src/wire/commands.ts';
 import { forgedSeq } from '../attacks/lies.ts';
 import { hold } from '../violation.ts';
-import { callsIn } from './batch-deeds.ts';
+import { callsIn } from './command-batches.ts';
 import { doKeysExpire } from './idempotency.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 /**
  * A command takes effect at one index only, however often its node or its client sent it (Raft thesis §6.3). Commands
@@ -30,7 +30,7 @@ export class Dedupe implements Invariant {
     this.#areValuesUnique = areValuesUnique;
   }
 
-  onCommand({ id, replica }: NodeView, { index, command, effects, isFirst, place = 0 }: Deed): void {
+  onCommand({ id, replica }: NodeView, { index, command, effects, isFirst, place = 0 }: AppliedCommand): void {
     if (!isFirst || effects.length === 0) return;
     if (command.session !== 0) {
       const name = command.session * 2 ** 26 + command.seq;
@@ -60,7 +60,7 @@ export class RepeatsAreAnsweredAlike implements Invariant {
   readonly name = 'repeats-are-answered-alike';
   readonly #results = new Map<string, CommandResult>();
 
-  onCommand(_node: NodeView, { command: { session, seq }, result, isFirst, place = 0 }: Deed): void {
+  onCommand(_node: NodeView, { command: { session, seq }, result, isFirst, place = 0 }: AppliedCommand): void {
     if (!isFirst || session === 0 || seq < 1 || (!result.ok && result.failure.code === 'session_expired')) return;
     const name = `command ${seq}${place === 0 ? '' : `.${place}`} of session ${session}`;
     const first = this.#results.get(name);
@@ -78,7 +78,7 @@ export class RepeatsAreAnsweredAlike implements Invariant {
 export class OwnSessions implements Invariant {
   readonly name = 'own-sessions';
 
-  onCommand({ id }: NodeView, { index, command: { session, seq } }: Deed): void {
+  onCommand({ id }: NodeView, { index, command: { session, seq } }: AppliedCommand): void {
     hold(seq !== forgedSeq, this.name, () => `${id} applies an attacker's command in session ${session} of another node at ${index}`);
   }
 }

@@ -3,7 +3,7 @@ import type { ClusterState } from '../../src/state/state.ts';
 import { defaultLimits, type StateLimits } from '../../src/tasks/limits.ts';
 import { isTerminal } from '../../src/tasks/task.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 /**
  * A task that succeeded is kept for `retentionMs`, unless `maxTerminal` others are (`src/tasks/limits.ts`). Only a
@@ -25,7 +25,7 @@ export class EndedTasksStay implements Invariant {
     this.#nowUs = nowUs;
   }
 
-  onCommand({ id }: NodeView, { effects, isFirst, isStateAhead = false }: Deed): void {
+  onCommand({ id }: NodeView, { effects, isFirst, isStateAhead = false }: AppliedCommand): void {
     const state = this.#stateOf(id);
     if (!isFirst || state === undefined) return;
     for (const event of effects) {

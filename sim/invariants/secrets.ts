@@ -1,7 +1,7 @@
 import type { LogIndex, NodeId } from '../../src/core/ids.ts';
 import type { Secrets } from '../../src/state/secrets.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 /**
  * A deleted secret is on no node until it is stored again, whatever shares, approvals and replacements of its old value
@@ -17,7 +17,7 @@ export class DeletedSecretsAreGone implements Invariant {
     this.#secretsOf = secretsOf;
   }
 
-  onCommand({ id }: NodeView, { index, command: { command }, result, isFirst }: Deed): void {
+  onCommand({ id }: NodeView, { index, command: { command }, result, isFirst }: AppliedCommand): void {
     if (isFirst && result.index === index) {
       const isDone = result.ok || result.failure.code === 'not_found';
       if (command.op === 'DeleteSecret' && isDone) this.#gaps.push({ secret: command.name, from: index, until: Infinity });

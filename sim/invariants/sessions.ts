@@ -1,8 +1,8 @@
 import type { LogIndex } from '../../src/core/ids.ts';
 import type { Plan } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
-import { type Deed, type Invariant, isRealState, type NodeView } from './invariant.ts';
-import type { TreatmentPorts } from './treatment.ts';
+import { type AppliedCommand, type Invariant, isRealState, type NodeView } from './invariant.ts';
+import type { ServiceQualityPorts } from './service-quality.ts';
 
 /** The rates of the machines' monotonic clocks in a plan, as multiples of true time. */
 const ratesIn = ({ steps }: Plan): readonly number[] => [
@@ -31,7 +31,7 @@ export class SessionsLast implements Invariant {
     this.#fastest = Math.max(...ratesIn(plan));
   }
 
-  onCommand(_node: NodeView, { index, command: { command }, effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { index, command: { command }, effects, isFirst }: AppliedCommand): void {
     for (const event of isFirst ? effects : []) {
       if (event.kind !== 'key') continue;
       (event.version === undefined ? this.#deleted : this.#written).set(event.key, index);
@@ -74,12 +74,12 @@ const graceUs = 1_500_000;
 export class SessionsEnd implements Invariant {
   readonly name = 'sessions-end';
   readonly #promises: Pick<SessionsLast, 'promisedUntilUs'>;
-  readonly #ports: Pick<TreatmentPorts, 'nowUs' | 'isCalmSince'>;
+  readonly #ports: Pick<ServiceQualityPorts, 'nowUs' | 'isCalmSince'>;
   readonly #keys = new Set<string>();
   /** By version: when the present leader was first seen with it. */
   readonly #seenUs = new Map<LogIndex, number>();
 
-  constructor(promises: Pick<SessionsLast, 'promisedUntilUs'>, ports: Pick<TreatmentPorts, 'nowUs' | 'isCalmSince'>) {
+  constructor(promises: Pick<SessionsLast, 'promisedUntilUs'>, ports: Pick<ServiceQualityPorts, 'nowUs' | 'isCalmSince'>) {
     this.#promises = promises;
     this.#ports = ports;
   }
@@ -89,7 +89,7 @@ export class SessionsEnd implements Invariant {
   }
 
   /** A new leader finds the sessions by the state's index of them. So that must equal a recount. */
-  onCommand({ replica: { state } }: NodeView, { command: { command }, effects, isFirst, isStateAhead = false }: Deed): void {
+  onCommand({ replica: { state } }: NodeView, { command: { command }, effects, isFirst, isStateAhead = false }: AppliedCommand): void {
     if (!isFirst || !isRealState(state)) return;
     for (const event of effects) {
       if (event.kind !== 'key') continue;

@@ -5,7 +5,7 @@ import type { Entry, SnapshotMeta } from '../../src/raft/messages.ts';
 import { writeResult } from '../../src/state/snapshot/snapshot-fields.ts';
 import { hold } from '../violation.ts';
 import { fingerprint } from './agreed-log.ts';
-import type { Deed, Facts, Invariant, NodeView, StateView } from './invariant.ts';
+import type { AppliedCommand, Facts, Invariant, NodeView, StateView } from './invariant.ts';
 
 /**
  * State Machine Safety (Raft §5.4.3, figure 3): no two nodes apply different entries at one index, and each node
@@ -52,7 +52,7 @@ export class SameLogSameState implements Invariant {
   readonly #results: string[][] = [];
   readonly #hashes = new Map<LogIndex, Uint8Array>();
 
-  onCommand({ id }: NodeView, { index, result, effects, place = 0 }: Deed): void {
+  onCommand({ id }: NodeView, { index, result, effects, place = 0 }: AppliedCommand): void {
     const print = `${JSON.stringify(writeResult(result))} with ${effects.length} effects`;
     const results = (this.#results[index] ??= []);
     const known = results[place];

@@ -3,7 +3,7 @@ import type { ClusterState } from '../../src/state/state.ts';
 import { defaultLimits } from '../../src/tasks/limits.ts';
 import { isTerminal, isWaiting, type TaskState } from '../../src/tasks/task.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 /** Only small limits let a run get that far, and then `ended-tasks-stay` checks that it was in time. */
 const wasPurged = ({ limits, tasks }: ClusterState, id: TaskId): boolean =>
@@ -19,7 +19,7 @@ export class OneHolderPerFence implements Invariant {
   /** Fences that agents got with an answer. */
   readonly #claimed = new Set<number>();
 
-  onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { effects, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     for (const event of effects) {
       if (event.kind !== 'task' || event.state !== 'assigned') continue;
@@ -54,7 +54,7 @@ export class FencesRise implements Invariant {
   readonly name = 'fences-rise';
   readonly #fences = new Map<TaskId, number>();
 
-  onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { effects, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     for (const event of effects) {
       if (event.kind !== 'task') continue;
@@ -79,7 +79,7 @@ export class CompletedOnce implements Invariant {
   readonly #ended = new Map<TaskId, TaskState>();
   readonly #results = new Map<TaskId, string>();
 
-  onCommand(_node: NodeView, { command: { command }, effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { command: { command }, effects, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     for (const event of effects) {
       if (event.kind !== 'task') continue;
@@ -121,7 +121,7 @@ export class TaskNeverLost implements Invariant {
   readonly #submitted = new Set<TaskId>();
   readonly #dropped = new Set<string>();
 
-  onCommand(_node: NodeView, { command: { command }, result, effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { command: { command }, result, effects, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     if (command.op === 'PurgeTask' && result.ok) this.#dropped.add(command.task);
     for (const event of effects) {
@@ -150,7 +150,7 @@ export class TaskNeverLost implements Invariant {
 export class AttemptsAreLimited implements Invariant {
   readonly name = 'attempts-are-limited';
 
-  onCommand({ replica: { state } }: NodeView, { effects, isFirst }: Deed): void {
+  onCommand({ replica: { state } }: NodeView, { effects, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     for (const event of effects) {
       if (event.kind !== 'task' || isTerminal(event.state)) continue;

@@ -1,7 +1,7 @@
 import type { ClusterEvent } from '../../src/client/types.ts';
 import type { LogIndex } from '../../src/core/ids.ts';
 import { hold } from '../violation.ts';
-import type { Deed, Invariant, NodeView } from './invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from './invariant.ts';
 
 interface Due {
   readonly index: LogIndex;
@@ -22,7 +22,7 @@ export class WatchersMissNothing implements Invariant {
   #hasBegun = false;
   #gapIndex = 0;
 
-  onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { effects, isFirst }: AppliedCommand): void {
     if (isFirst) for (const event of effects) if (event.kind === 'task') this.#due.push({ index: event.index, text: textOf(event) });
   }
 

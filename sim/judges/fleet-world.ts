@@ -124,8 +124,8 @@ export class FleetWorld {
       const member = this.#memberOf(agent);
       const { latencyMs, failingPercent } = member.drawn.health;
       // A hash stands for chance, so that an agent has the same luck in both worlds of a comparison.
-      const luck = textHash(`${agent} ${member.begun++}`) % 100;
-      const fails = this.#badTasks.has(task) || luck < failingPercent;
+      const roll = textHash(`${agent} ${member.begun++}`) % 100;
+      const fails = this.#badTasks.has(task) || roll < failingPercent;
       const attempt = { task, agent, startMs: this.nowMs, endMs: this.nowMs + latencyMs, fails };
       this.attempts.push(attempt);
       if (latencyMs === Infinity) this.#apply({ op: 'StartTask', task, fence });

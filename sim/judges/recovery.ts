@@ -22,7 +22,7 @@ const submitter =
   };
 
 /** Lets the agents change a few times. One of them is sound in the end. Returns the sound ones. */
-function trouble(world: FleetWorld, agents: readonly DrawnAgent[], gapMs: number, random: Random): readonly DrawnAgent[] {
+function changeHealth(world: FleetWorld, agents: readonly DrawnAgent[], gapMs: number, random: Random): readonly DrawnAgent[] {
   for (let left = 1 + random.below(3); left > 0; left--) {
     for (const agent of agents) agent.health = drawHealth(random);
     world.pass(5000 + 1000 * random.below(15), submitter(world, gapMs));
@@ -39,7 +39,7 @@ export function judgeRecoveryOfWork(random: Random, version: number): void {
   const agents = numbersTo(2 + random.below(4)).map((i) => ({ name: `a${i}`, registration: { concurrency: 4 }, health: bad }));
   world.setQueue('default', { strategy });
   for (const agent of agents) world.add(agent);
-  const sound = trouble(world, agents, 1000, random);
+  const sound = changeHealth(world, agents, 1000, random);
   const before = world.attempts.length;
   world.pass(workWithinMs, submitter(world, 1000));
   for (const { name: id } of sound)
@@ -64,7 +64,7 @@ export function judgeRecoveryOfSeat(random: Random, version: number): void {
   for (const member of members) world.add(member);
   // With the longer gap, one member's open time ends before the next has failed five tasks.
   const gapMs = pick([2000, 8000], random);
-  const sound = trouble(world, members, gapMs, random);
+  const sound = changeHealth(world, members, gapMs, random);
   world.pass(seatWithinTasks * gapMs, submitter(world, gapMs));
   const holder = sound.find((member) => member.name === world.holderOf(group));
   hold(holder !== undefined, name, () => `${world.holderOf(group)} fails everything, and keeps the seat beside ${sound[0]?.name}`);

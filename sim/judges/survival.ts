@@ -28,7 +28,7 @@ interface Machine {
 }
 
 /** Drawn machines, whose roles the production rule of autopilot changes. */
-class PilotedCluster {
+class AutopilotCluster {
   readonly machines: readonly Machine[];
   readonly #layout: Layout;
   #nowMs = hourMs;
@@ -144,7 +144,7 @@ export function judgeSurvival(random: Random): void {
 }
 
 function judgeCluster(random: Random): void {
-  const cluster = new PilotedCluster(random);
+  const cluster = new AutopilotCluster(random);
   for (let left = 3 + random.below(8); left > 0; left--) {
     const dead = cluster.machines.filter(({ isUp }) => !isUp);
     cluster.toggle(pick(random.below(3) < dead.length ? dead : cluster.machines, random));

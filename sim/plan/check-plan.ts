@@ -1,7 +1,7 @@
 import { flawOfLayout, totalOf } from '../../src/placement/layout.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { ScenarioError } from './line-reader.ts';
-import { type Action, isChore, limitsOfPeople, mayHaveGates, type Plan, type Target } from './plan.ts';
+import { type Action, isAdminAction, limitsOfPeople, mayHaveGates, type Plan, type Target } from './plan.ts';
 
 export const targetsOf = (action: Action): readonly Target[] => {
   if ('who' in action) return action.who;
@@ -29,9 +29,9 @@ export function checkPlan(plan: Plan): void {
   if (ofDisk !== undefined && plan.storage !== 'level') throw new ScenarioError(`${ofDisk.action.kind} needs the line: storage level`);
   if (plan.cells !== undefined && (plan.clients.people + plan.clients.deciders > 0 || (plan.stateVersion ?? plan.release ?? 5) < 5))
     throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
-  const chore = steps.find(({ action }) => isChore(action));
-  if (chore !== undefined && (plan.cells !== undefined || steps.some(({ action }) => action.kind === 'betray')))
-    throw new ScenarioError(`${chore.action.kind} needs one agreed log: leave out cells and betray`);
+  const adminAction = steps.find(({ action }) => isAdminAction(action));
+  if (adminAction !== undefined && (plan.cells !== undefined || steps.some(({ action }) => action.kind === 'betray')))
+    throw new ScenarioError(`${adminAction.action.kind} needs one agreed log: leave out cells and betray`);
   if (plan.hasGates === true && !mayHaveGates(plan))
     throw new ScenarioError('with own connections only join adds nodes: leave out members, deciders, regions and cells');
   if (plan.machines !== undefined && (plan.machines.length < plan.nodes || !mayHaveGates(plan)))

@@ -18,7 +18,7 @@ const counted = [
 ] as const;
 
 /** The words that have no number, and their fields. */
-const manners = [
+const modifiers = [
   ['lagging', 'areLagging'],
   ['sleepy', 'areSleepy'],
   ['patient', 'arePatient'],
@@ -40,9 +40,9 @@ export function readClients(r: LineReader): Clients {
     if (seen.has(word)) r.fail(`${word} is named twice`);
     seen.add(word);
     const kind = counted.find((known) => known === word);
-    const manner = manners.find(([known]) => known === word)?.[1];
+    const modifier = modifiers.find(([known]) => known === word)?.[1];
     if (kind !== undefined) clients = { ...clients, [kind]: kind === 'keys' ? r.whole(1, 10_000) : r.whole(0, 100) };
-    else if (manner !== undefined) clients = { ...clients, [manner]: true };
+    else if (modifier !== undefined) clients = { ...clients, [modifier]: true };
     else r.fail(`unexpected ${word.slice(0, 80)}; the kinds of clients are ${counted.join(', ')}`);
   }
   return clients;

@@ -1,6 +1,6 @@
 import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import { SeededRandom } from '../../src/core/random.ts';
-import { drawCuedSteps } from './draw-cues.ts';
+import { drawTriggeredSteps } from './draw-triggers.ts';
 import { drawMachines, withFeatures, withSlowSnapshots } from './draw-machines.ts';
 import { type Action, maxNodes, type Plan, type Step, type Target } from './plan.ts';
 
@@ -38,7 +38,7 @@ function drawFaults(seed: number, founders: number, faultyMs: number): Plan {
       steps.push({ atMs, forMs: minMs + below(maxMs - minMs), action: draw() });
     }
   }
-  steps.push(...drawCuedSteps(seed, nodes, faultyMs));
+  steps.push(...drawTriggeredSteps(seed, nodes, faultyMs));
   const electorates = steps.flatMap(({ action }) => (action.kind === 'members' ? [action.who] : []));
   steps.push(...drawUsurpers(seed, nodes, faultyMs, [founders === 1 ? [0] : [], ...electorates]));
   return {

@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../src/core/random.ts';
-import { withChores, withGates } from './draw-chores.ts';
+import { withAdminActions, withGates } from './draw-admin-actions.ts';
 import { type Below, withFeatures } from './draw-machines.ts';
 import { drawPlan } from './draw-plan.ts';
 import { withBatches, withClaimers, withImpatience, withKeys, withLocks, withSteps, withUsers, withWatchers } from './draw-users.ts';
@@ -13,7 +13,7 @@ export const drawRandomPlan = (seed: number, founders = drawFounders(seed), faul
     withLiar,
     withUsers,
     withLoad,
-    withChores,
+    withAdminActions,
     withRewrittenLog,
     withClaimers,
     withImpatience,

@@ -82,7 +82,7 @@ function drawExchange(voters: number, faultyMs: number, below: Below): readonly 
     forMs: 2000 + below(Math.ceil(faultyMs / 2)),
     action: { kind, who: [below(voters)] },
   };
-  const on = { cue: 'members', afterUs: below(100_000), repeats: false } as const;
+  const on = { trigger: 'members', afterUs: below(100_000), repeats: false } as const;
   const sudden: Step = { atMs: 0, forMs: 100 + below(3000), action: { kind, who: [below(2) === 0 ? 'leader' : below(voters)] }, on };
   return [lost, sudden].filter(() => below(2) === 0);
 }

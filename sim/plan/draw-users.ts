@@ -1,12 +1,12 @@
 import type { Below } from './draw-machines.ts';
 import type { Plan } from './plan.ts';
 
-const habits = [{ areLagging: true }, { areQuick: true }, {}] as const;
+const modifiers = [{ areLagging: true }, { areQuick: true }, {}] as const;
 
 /** People lag in one plan of three, and are quick in another. One of 16 without people and tenants has rivals. */
 export function withUsers(plan: Plan, below: Below): Plan {
   const { clients } = plan;
-  if (clients.people > 0) return { ...plan, clients: { ...clients, ...habits[below(habits.length)] } };
+  if (clients.people > 0) return { ...plan, clients: { ...clients, ...modifiers[below(modifiers.length)] } };
   if (clients.tenants !== undefined || below(16) > 0) return plan;
   const { maxSessions: _sessions, maxClaims: _claims, ...kept } = plan.limits ?? {};
   const limits = { ...kept, maxTasks: 3 + below(8), ...(below(2) === 0 ? { idempotencyMs: 500 + below(8000) } : {}) };

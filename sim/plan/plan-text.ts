@@ -8,7 +8,7 @@ import { readBurst } from './load.ts';
 import {
   type Action,
   calmPlan,
-  cues,
+  triggers,
   type DiskSpeed,
   type Expectation,
   type FaultLine,
@@ -179,8 +179,8 @@ export function formatExpectation({ what, isNegated, who, afterMs, withinMs }: E
 
 export function formatStep({ atMs, forMs, action, on }: Step, names?: readonly string[]): string {
   const at = on?.repeats === true ? '' : `at ${atMs / 1000}s `;
-  const cue = on === undefined ? '' : `on ${on.cue} after ${on.afterUs / 1000}ms `;
-  return `${at}${cue}for ${forMs / 1000}s ${formatAction(action, names)}`;
+  const trigger = on === undefined ? '' : `on ${on.trigger} after ${on.afterUs / 1000}ms `;
+  return `${at}${trigger}for ${forMs / 1000}s ${formatAction(action, names)}`;
 }
 
 export function formatAction(action: Action, own?: readonly string[]): string {
@@ -383,27 +383,27 @@ function readLimits(r: LineReader): SmallLimits {
 function readSteps(
   word: 'at' | 'every' | 'on',
   r: LineReader,
-): Pick<FaultLine, 'action' | 'firstMs' | 'forMs' | 'cue'> & { stepsUntil: (faultyMs: number, room: number) => readonly Step[] } {
+): Pick<FaultLine, 'action' | 'firstMs' | 'forMs' | 'trigger'> & { stepsUntil: (faultyMs: number, room: number) => readonly Step[] } {
   const firstMs = word === 'on' ? 0 : r.duration();
-  const cued = word === 'on' || r.maybe('on') ? { on: readCue(r, word === 'on') } : undefined;
+  const triggered = word === 'on' || r.maybe('on') ? { on: readTrigger(r, word === 'on') } : undefined;
   const forMs = r.maybe('for') ? r.duration() : 0;
   const action = readAction(r);
-  if (cued === undefined && targetsOf(action).includes('it')) r.fail('`it` needs an event, as in: on election kill it');
+  if (triggered === undefined && targetsOf(action).includes('it')) r.fail('`it` needs an event, as in: on election kill it');
   if ('who' in action && action.who.includes('others'))
     r.fail('`others` needs a fault with groups, as in: split leader | others; name the nodes');
   if (word === 'every' && firstMs < 10) r.fail('the shortest interval is 0.01s');
   const stepsUntil = (faultyMs: number, room: number): readonly Step[] => {
     const length = word === 'every' ? Math.ceil(faultyMs / firstMs) - 1 : 1;
     if (length > room) r.fail(`more than ${maxSteps} steps`);
-    return Array.from({ length }, (_, i) => ({ atMs: (i + 1) * firstMs, forMs, action, ...cued }));
+    return Array.from({ length }, (_, i) => ({ atMs: (i + 1) * firstMs, forMs, action, ...triggered }));
   };
-  return { action, firstMs, forMs, cue: cued?.on.cue, stepsUntil };
+  return { action, firstMs, forMs, trigger: triggered?.on.trigger, stepsUntil };
 }
 
-function readCue(r: LineReader, repeats: boolean): NonNullable<Step['on']> {
+function readTrigger(r: LineReader, repeats: boolean): NonNullable<Step['on']> {
   const word = r.word();
-  const cue = cues.find((known) => known === word) ?? r.fail(`unknown event ${word}; the events are ${cues.join(', ')}`);
-  return { cue, afterUs: r.maybe('after') ? Math.round(r.number('ms', 0, 60_000) * 1000) : 0, repeats };
+  const trigger = triggers.find((known) => known === word) ?? r.fail(`unknown event ${word}; the events are ${triggers.join(', ')}`);
+  return { trigger, afterUs: r.maybe('after') ? Math.round(r.number('ms', 0, 60_000) * 1000) : 0, repeats };
 }
 
 function readAction(r: LineReader): Action {

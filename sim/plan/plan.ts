@@ -93,7 +93,7 @@ export type Action =
   /** Deletes a secret through the node, once deciders have stored one. */
   | { readonly kind: 'erase'; readonly who: readonly Target[] }
   /**
-   * While the step lasts, an archivist reads the history at all nodes, and erases tasks of its own. The history's disk
+   * While the step lasts, a client reads the history at all nodes, and erases tasks of its own. The history's disk
    * of these nodes has faults meanwhile.
    */
   | { readonly kind: 'archive'; readonly who: readonly Target[] }
@@ -139,14 +139,14 @@ export type Action =
   | { readonly kind: 'drift'; readonly who: readonly Target[]; readonly percent: number };
 
 /** The work of an administrator (`sim/admin`). */
-export type Chore = Extract<Action, { readonly kind: 'recover' | 'join' | 'erase' | 'archive' | 'batch' }>;
+export type AdminAction = Extract<Action, { readonly kind: 'recover' | 'join' | 'erase' | 'archive' | 'batch' }>;
 
-export const isChore = ({ kind }: Action): boolean =>
+export const isAdminAction = ({ kind }: Action): boolean =>
   kind === 'recover' || kind === 'join' || kind === 'erase' || kind === 'archive' || kind === 'batch';
 
-/** The events that a step can follow (`sim/world/cues.ts`). */
-export const cues = ['election', 'hand-over', 'members', 'save', 'vote', 'snapshot', 'install'] as const;
-export type Cue = (typeof cues)[number];
+/** The events that a step can follow (`sim/world/triggers.ts`). */
+export const triggers = ['election', 'hand-over', 'members', 'save', 'vote', 'snapshot', 'install'] as const;
+export type Trigger = (typeof triggers)[number];
 
 /** One fault: when it begins and how long it lasts, in virtual milliseconds. */
 export interface Step {
@@ -157,7 +157,7 @@ export interface Step {
    * The fault begins `afterUs` after the first such event from `atMs` on. With `repeats`, the step waits for the next
    * one whenever its fault is over.
    */
-  readonly on?: { readonly cue: Cue; readonly afterUs: number; readonly repeats: boolean };
+  readonly on?: { readonly trigger: Trigger; readonly afterUs: number; readonly repeats: boolean };
 }
 
 /** A line of a scenario, counted from 1, without its comment. */
@@ -171,7 +171,7 @@ export interface FaultLine extends Line {
   readonly action: Action;
   readonly firstMs: number;
   readonly forMs: number;
-  readonly cue: Cue | undefined;
+  readonly trigger: Trigger | undefined;
 }
 
 /** A line that had no effect, or not each time. */

@@ -33,8 +33,8 @@ export class LevelDisk implements SimulatedDisk {
   readonly files = new SideFiles();
   readonly #node: NodeId;
   readonly #random: SeededRandom;
-  /** Apart from `#random`, so that rehearsals don't change the run. */
-  readonly #rehearsals = new SeededRandom(1);
+  /** Apart from `#random`, so that power losses on a copy don't change the run. */
+  readonly #copyRandom = new SeededRandom(1);
   #disk = new VirtualDisk();
   /** The disk when the process last ended, and before the last opening. */
   #stopped: VirtualDisk | undefined;
@@ -224,15 +224,15 @@ export class LevelDisk implements SimulatedDisk {
     }
     this.#damage = undefined;
     engine.onChanged = (what) => {
-      if (this.#rehearsals.below(what === 'file' ? 4 : 256) === 0) this.#rehearsePowerLoss();
+      if (this.#copyRandom.below(what === 'file' ? 4 : 256) === 0) this.#checkPowerLossOnCopy();
     };
     return { store, state, chunks, votes };
   }
 
   /** A copy of the disk loses power, and its store must open. True crashes seldom meet a step of one millisecond. */
-  #rehearsePowerLoss(): void {
+  #checkPowerLossOnCopy(): void {
     const copy = this.#disk.copy();
-    copy.crash(this.#rehearsals);
+    copy.crash(this.#copyRandom);
     copy.mount();
     const options = { ...this.#names, last: openingIn(this.#marker) };
     runRoutine(openStore(new VirtualEngine(copy, atOnce), options), (outcome) =>
@@ -261,8 +261,8 @@ export class LevelDisk implements SimulatedDisk {
       const refusal = error instanceof Damage ? damaged(`of ${this.#node}`, error.message, error) : error;
       // A single node could not be repaired, but no plan damages one.
       if (!mayBeginAnew(refusal, false)) throw refusal;
-      const isForsaken = this.files.texts.get(markerName) !== this.#marker;
-      hold(this.#damage !== undefined || isForsaken, 'no-damage-by-itself', () => String(refusal));
+      const isDiscarded = this.files.texts.get(markerName) !== this.#marker;
+      hold(this.#damage !== undefined || isDiscarded, 'no-damage-by-itself', () => String(refusal));
       const durable = { ...this.durable, isWhole: false };
       this.#mark();
       this.#disk.erase();

@@ -3,9 +3,9 @@ import type { Random } from '../../src/core/random.ts';
 import { defaultSettings } from '../../src/tasks/queues.ts';
 import { isHeld } from '../../src/tasks/task.ts';
 import type { Aim, Program } from './program.ts';
-import { type Blow, type ProcessFault, readScript, type StepMoment } from './script.ts';
+import { type ProcessFault, type ProcessFaultKind, readScript, type StepMoment } from './script.ts';
 import { StepSweep } from './step-sweep.ts';
-import type { FaultsParts, Strikes } from './strikes.ts';
+import type { FaultsParts, FaultInjector } from './fault-injector.ts';
 import { Sweep } from './sweep.ts';
 
 /** Drawn faults come in waves. Those of the nodes begin within `stormMs`, and the rest of a wave is calm. */
@@ -17,8 +17,8 @@ const usualAttempts = defaultSettings.task.maxAttempts;
  * it may last until `lateMs`, so that another worker finishes the task meanwhile.
  */
 const [longMs, lateMs] = [11_000, 20_000];
-const longFaults: readonly ProcessFault[] = ['pause', 'pause', 'disconnect'];
-const shortFaults: readonly ProcessFault[] = ['kill', 'kill', 'kill', 'crash', 'disconnect'];
+const longFaults: readonly ProcessFaultKind[] = ['pause', 'pause', 'disconnect'];
+const shortFaults: readonly ProcessFaultKind[] = ['kill', 'kill', 'kill', 'crash', 'disconnect'];
 
 /**
  * Half of the faults come up to a second late. In a wait, only some of its concurrent operations have ended by then.
@@ -34,7 +34,7 @@ interface Draw {
   readonly when: string;
   readonly name: string;
   /** By default the kind is drawn too. */
-  readonly kind?: ProcessFault | undefined;
+  readonly kind?: ProcessFaultKind | undefined;
   /** True if it leaves one of the first wave's two faults to the sweep. All leave the long one to its pause. */
   readonly yields: boolean;
 }
@@ -48,7 +48,7 @@ interface Draw {
 export class DrawnFaults {
   readonly #lines: string[] = [];
   readonly #parts: FaultsParts;
-  readonly #strikes: Strikes;
+  readonly #injector: FaultInjector;
   readonly #random: Random;
   readonly #sweep: Sweep;
   readonly #stepSweep: StepSweep;
@@ -59,9 +59,9 @@ export class DrawnFaults {
   #recent: readonly { readonly atMs: number; readonly isLong: boolean }[] = [];
   readonly #hit = new Set<string>();
 
-  constructor(parts: FaultsParts, strikes: Strikes, random: Random, seed: number) {
+  constructor(parts: FaultsParts, injector: FaultInjector, random: Random, seed: number) {
     this.#parts = parts;
-    this.#strikes = strikes;
+    this.#injector = injector;
     this.#random = random;
     this.#sweep = new Sweep(seed);
     this.#stepSweep = new StepSweep(seed);
@@ -79,7 +79,7 @@ export class DrawnFaults {
     if (this.#hit.has(id)) return undefined;
     const random = this.#random;
     if (ofType === 1) this.#firsts.add(id);
-    const goesOn = this.#firsts.has(id) && this.#parts.world.steps.diaries.of(id)?.hasWritten === true;
+    const goesOn = this.#firsts.has(id) && this.#parts.world.steps.stepModel.of(id)?.hasWritten === true;
     const sweep = (ofType === 1 || goesOn) && this.#sweep.pending !== undefined ? this.#sweep : undefined;
     // Ever rarer, so that the first task is hit as often as one of the hundredth to the two hundredth.
     const isDrawn = random.below(4 * this.#odds * ofType) <= 2;
@@ -93,19 +93,19 @@ export class DrawnFaults {
       if (fault !== undefined) during = { when: `during ${task} wait ${wait}${delayOf(fault.afterMs)}`, kind: fault.kind };
       return fault?.afterMs;
     };
-    const strike = (hasEnded: boolean): void => {
+    const inject = (hasEnded: boolean): void => {
       const moment = hasEnded ? { when: `after ${task}${delayOf(afterEndMs)}` } : during;
-      if (moment !== undefined && this.#strike(program, { ...moment, name: 'worker', yields: ofType === 1 })) this.#hit.add(id);
+      if (moment !== undefined && this.#inject(program, { ...moment, name: 'worker', yields: ofType === 1 })) this.#hit.add(id);
     };
     // `settle` waits for it, so a fault that can't strike would change the run without a line in its script.
-    return { delayAt, delayAtEnd: () => (isDrawn && this.#hasRoom(program, ofType === 1) ? afterEndMs : undefined), strike };
+    return { delayAt, delayAtEnd: () => (isDrawn && this.#hasRoom(program, ofType === 1) ? afterEndMs : undefined), inject };
   }
 
   /** A process is at a moment of a step, which `when` names for a script. */
   onStep(program: Program, moment: StepMoment, step: string, when: string): void {
     const kind = this.#stepSweep.faultAt(moment, step);
     if (kind === undefined || program.life.isHalted || (kind === 'pause' && this.#hadLong)) return;
-    const open = [...this.#parts.world.steps.diaries.live];
+    const open = [...this.#parts.world.steps.stepModel.live];
     if (open.some(({ last, attemptsBefore }) => isHeld(last.state) && last.attempt - attemptsBefore >= usualAttempts)) return;
     this.#stepSweep.onStruck(step);
     this.#deal(program, when, 'worker', { kind, forMs: kind === 'kill' ? 100 : longMs + 4000 });
@@ -126,7 +126,7 @@ export class DrawnFaults {
   }
 
   /** Returns false if processes have had enough faults for now. */
-  #strike(program: Program, { when, name, kind: wanted, yields }: Draw): boolean {
+  #inject(program: Program, { when, name, kind: wanted, yields }: Draw): boolean {
     if (!this.#hasRoom(program, yields)) return false;
     const [random, atMs] = [this.#random, this.#parts.story.now()];
     const mayBeLong = this.#reserved?.kind !== 'pause' && !this.#stepSweep.awaitsPause && !this.#hadLong;
@@ -138,10 +138,10 @@ export class DrawnFaults {
     return true;
   }
 
-  #deal(program: Program, when: string, name: string, { kind, forMs }: Blow): void {
+  #deal(program: Program, when: string, name: string, { kind, forMs }: ProcessFault): void {
     this.#recent = [...this.#recent, { atMs: this.#parts.story.now(), isLong: forMs >= longMs }];
     this.#lines.push(`${when} for ${forMs / 1000}s ${kind} ${name}`);
-    this.#strikes.strike(program, { kind, forMs });
+    this.#injector.inject(program, { kind, forMs });
   }
 
   #wave(): void {
@@ -156,7 +156,7 @@ export class DrawnFaults {
       const fault = `for ${forMs / 1000}s ${drawNodeFault(random, world.size)}`;
       at(atMs, (when) => {
         this.#lines.push(`${when} ${fault}`);
-        this.#strikes.schedule(readScript([fault], world.size).plan);
+        this.#injector.schedule(readScript([fault], world.size).plan);
       });
       atMs += forMs + soon();
     }
@@ -166,7 +166,7 @@ export class DrawnFaults {
         // A kill would spoil the sweep: it ends a handler before its wait, or during its pause.
         const isSweeping = this.#reserved !== undefined && story.running.size > 0;
         if (program === undefined || program.life.isHalted || isSweeping) return;
-        this.#strike(program, { when, name: program.name, yields: true });
+        this.#inject(program, { when, name: program.name, yields: true });
       });
     at(waveMs, () => this.#wave());
   }

@@ -5,8 +5,8 @@ import { formatStep } from '../plan/plan-text.ts';
 import type { Action } from '../plan/plan.ts';
 import { DrawnFaults } from './drawn-faults.ts';
 import type { Aim, Program } from './program.ts';
-import type { AimedBlow, Blow, Script, StepBlow, StepMoment } from './script.ts';
-import { type FaultsParts, Strikes } from './strikes.ts';
+import type { HandlerFault, ProcessFault, Script, StepFault, StepMoment } from './script.ts';
+import { type FaultsParts, FaultInjector } from './fault-injector.ts';
 
 interface ScriptParts extends FaultsParts {
   /** Called with a line of the script that can't be carried out. */
@@ -16,29 +16,29 @@ interface ScriptParts extends FaultsParts {
 /** The faults of a run: those that its scripts name, and drawn ones after `draw`. */
 export class Faults {
   /** The aimed lines of the script that have not struck yet. */
-  readonly #waiting = new Set<AimedBlow>();
+  readonly #waiting = new Set<HandlerFault>();
   /** Those of them whose task was called since, in a process that faults can hit. */
-  readonly #met = new Set<AimedBlow>();
+  readonly #met = new Set<HandlerFault>();
   /** The other lines that have not struck yet. */
-  readonly #due = new Map<Action | Blow, { readonly line: string; readonly mayCome: () => boolean }>();
+  readonly #due = new Map<Action | ProcessFault, { readonly line: string; readonly mayCome: () => boolean }>();
   readonly #parts: ScriptParts;
-  readonly #strikes: Strikes;
+  readonly #injector: FaultInjector;
   /** Calls of handlers, by the id and by the type of their task. */
   readonly #calls = new Map<string, number>();
   /** For lines that are added during the run: the calls before them don't count. */
-  readonly #callsBefore = new Map<AimedBlow, number>();
+  readonly #callsBefore = new Map<HandlerFault, number>();
   /** How often each moment of a step was reached, and the count that each line for a step waits for. */
   readonly #moments = new Map<string, number>();
-  readonly #atSteps = new Map<StepBlow, number>();
+  readonly #atSteps = new Map<StepFault, number>();
   #drawn: DrawnFaults | undefined;
 
   constructor(parts: ScriptParts) {
     this.#parts = parts;
-    this.#strikes = new Strikes(parts);
+    this.#injector = new FaultInjector(parts);
   }
 
   get count(): number {
-    return this.#strikes.count;
+    return this.#injector.count;
   }
 
   get drawn(): readonly string[] {
@@ -53,7 +53,7 @@ export class Faults {
   missed(mayBeLate: boolean): readonly string[] {
     return [
       ...[...this.#waiting]
-        .filter((blow) => !mayBeLate || !this.#met.has(blow))
+        .filter((fault) => !mayBeLate || !this.#met.has(fault))
         .map(({ line }) => `'${line}' never happened: no worker or program made that call with such a task`),
       ...[...this.#atSteps.keys()]
         .filter(({ when }) => !mayBeLate || !this.#moments.has(when))
@@ -71,39 +71,39 @@ export class Faults {
     const due = (line: string, atMs: number) => ({ line, mayCome: () => story.now() < fromMs + atMs });
     // The steps of one line share their action.
     for (const step of plan.steps) if (!this.#due.has(step.action)) this.#due.set(step.action, due(formatStep(step), step.atMs));
-    for (const blow of timed) this.#due.set(blow, due(blow.line, blow.atMs));
-    this.#strikes.schedule(plan, (action) => this.#due.delete(action));
-    for (const blow of timed)
-      world.queue.after(blow.atMs * 1000, () => {
-        const program = programs.get(blow.name);
+    for (const fault of timed) this.#due.set(fault, due(fault.line, fault.atMs));
+    this.#injector.schedule(plan, (action) => this.#due.delete(action));
+    for (const fault of timed)
+      world.queue.after(fault.atMs * 1000, () => {
+        const program = programs.get(fault.name);
         const known = [...programs.keys()].join(', ') || 'none';
-        if (program === undefined) onWrong(new ScenarioError(`'${blow.line}' names no worker or program; there are: ${known}`));
-        else this.#strike(program, blow);
+        if (program === undefined) onWrong(new ScenarioError(`'${fault.line}' names no worker or program; there are: ${known}`));
+        else this.#inject(program, fault);
       });
-    for (const blow of atSteps) this.#atSteps.set(blow, blow.call + (this.#moments.get(blow.when) ?? 0));
-    for (const blow of aimed) {
-      this.#waiting.add(blow);
-      this.#callsBefore.set(blow, this.#calls.get(blow.task) ?? 0);
+    for (const fault of atSteps) this.#atSteps.set(fault, fault.call + (this.#moments.get(fault.when) ?? 0));
+    for (const fault of aimed) {
+      this.#waiting.add(fault);
+      this.#callsBefore.set(fault, this.#calls.get(fault.task) ?? 0);
     }
   }
 
   /** Draws faults from now on. */
   draw(random: Random, seed: number): void {
-    this.#drawn = new DrawnFaults(this.#parts, this.#strikes, random, seed);
+    this.#drawn = new DrawnFaults(this.#parts, this.#injector, random, seed);
   }
 
   aimsAt(program: Program, { id, type }: WorkerTask): readonly Aim[] {
     for (const name of new Set([id, type])) this.#calls.set(name, (this.#calls.get(name) ?? 0) + 1);
     if (this.#parts.programs.get(program.name) !== program) return [];
     const own = [...this.#waiting].filter(({ task }) => task === id || task === type);
-    for (const blow of own) this.#met.add(blow);
-    const isDue = (blow: AimedBlow): boolean => this.#calls.get(blow.task) === blow.call + (this.#callsBefore.get(blow) ?? 0);
+    for (const fault of own) this.#met.add(fault);
+    const isDue = (fault: HandlerFault): boolean => this.#calls.get(fault.task) === fault.call + (this.#callsBefore.get(fault) ?? 0);
     const { ends } = program;
-    const aims = own.filter(isDue).map((blow): Aim => {
-      this.#waiting.delete(blow);
-      this.#due.set(blow, { line: blow.line, mayCome: () => program.ends === ends });
-      const delayAt = (wait: number): number | undefined => (wait === blow.wait ? blow.afterMs : undefined);
-      return { delayAt, delayAtEnd: () => blow.afterEndMs, strike: () => this.#strike(program, blow) };
+    const aims = own.filter(isDue).map((fault): Aim => {
+      this.#waiting.delete(fault);
+      this.#due.set(fault, { line: fault.line, mayCome: () => program.ends === ends });
+      const delayAt = (wait: number): number | undefined => (wait === fault.wait ? fault.afterMs : undefined);
+      return { delayAt, delayAtEnd: () => fault.afterEndMs, inject: () => this.#inject(program, fault) };
     });
     const drawn = this.#drawn?.aimAt(program, id, this.#calls.get(id) ?? 1, this.#calls.get(type) ?? 1);
     return drawn === undefined ? aims : [...aims, drawn];
@@ -114,14 +114,14 @@ export class Faults {
     const when = `${moment} step ${step}`;
     const call = (this.#moments.get(when) ?? 0) + 1;
     this.#moments.set(when, call);
-    for (const [blow, due] of this.#atSteps)
-      if (blow.when === when && due === call && this.#atSteps.delete(blow)) this.#strike(program, blow);
+    for (const [fault, due] of this.#atSteps)
+      if (fault.when === when && due === call && this.#atSteps.delete(fault)) this.#inject(program, fault);
     this.#drawn?.onStep(program, moment, `${type} ${step}`, call === 1 ? when : `${when} call ${call}`);
   }
 
-  #strike(program: Program, blow: Blow): void {
+  #inject(program: Program, fault: ProcessFault): void {
     if (program.life.isOver) return;
-    this.#due.delete(blow);
-    this.#strikes.strike(program, blow);
+    this.#due.delete(fault);
+    this.#injector.inject(program, fault);
   }
 }

@@ -9,7 +9,7 @@ import { type Ambient, placeHere, runAt, type Host, type Place } from './ambient
 /** Stands in for a function in simulated code. `real` calls the function itself. */
 type StandIn = (host: Host, args: readonly unknown[], real: () => unknown) => unknown;
 
-export interface Mishaps {
+export interface ErrorListeners {
   /** Called with an error that would end a real process. */
   onUncaught(place: Place, how: string, error: unknown): void;
   onWarning(place: Place, warning: unknown): void;
@@ -112,7 +112,7 @@ const standIns = (): readonly (readonly [owner: object, functions: Readonly<Reco
  * Gives simulated code simulated timers, clocks and random numbers, and takes its uncaught errors. All other code of
  * the process still gets the real ones. The returned function puts everything back.
  */
-export function replaceGlobals(ambient: Ambient, mishaps: Mishaps): () => void {
+export function replaceGlobals(ambient: Ambient, errorListeners: ErrorListeners): () => void {
   const restores = standIns().flatMap(([owner, functions]) =>
     Object.entries(functions).map(([name, standIn]) =>
       intercept(owner, name, {
@@ -131,7 +131,9 @@ export function replaceGlobals(ambient: Ambient, mishaps: Mishaps): () => void {
         return Reflect.construct(target, host === undefined || args.length > 0 ? args : [host.unixMs()], subclass);
       },
     }),
-    intercept(process, 'emit', { apply: (target, self, args) => takes(args, ambient, mishaps) || Reflect.apply(target, self, args) }),
+    intercept(process, 'emit', {
+      apply: (target, self, args) => takes(args, ambient, errorListeners) || Reflect.apply(target, self, args),
+    }),
     // Libraries that copy or compare values recognise a date by `value.constructor === Date`.
     replace(Date.prototype, 'constructor', Date),
   );
@@ -143,13 +145,13 @@ export function replaceGlobals(ambient: Ambient, mishaps: Mishaps): () => void {
 }
 
 /** True if an event of the process comes from simulated code. A test runner would report it without its seed. */
-function takes([event, error, promise]: readonly unknown[], ambient: Ambient, mishaps: Mishaps): boolean {
+function takes([event, error, promise]: readonly unknown[], ambient: Ambient, errorListeners: ErrorListeners): boolean {
   const place = event === 'unhandledRejection' ? ambient.placeOf(promise) : placeHere();
   if (place === undefined) return false;
   if (event === 'unhandledRejection' && isStepRejection(error)) return true;
-  if (event === 'unhandledRejection') mishaps.onUncaught(place, 'an unhandled rejection', error);
-  else if (event === 'uncaughtException') mishaps.onUncaught(place, 'an uncaught exception', error);
-  else if (event === 'warning') mishaps.onWarning(place, error);
+  if (event === 'unhandledRejection') errorListeners.onUncaught(place, 'an unhandled rejection', error);
+  else if (event === 'uncaughtException') errorListeners.onUncaught(place, 'an uncaught exception', error);
+  else if (event === 'warning') errorListeners.onWarning(place, error);
   else return false;
   // Node sets an immediate to run the ticks behind the one that threw, but would get a simulated one.
   if (event === 'uncaughtException') runAt(undefined, () => setImmediate(() => {}));

@@ -3,16 +3,16 @@ import type { TaskHandler } from '../../src/client/worker/handler.ts';
 import type { HttpAnswer, HttpInit } from '../../src/client/link/secure-fetch.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { StreamSocket } from '../../src/wire/stream.ts';
-import type { Lines } from '../clients/lines.ts';
+import type { ClientNetwork } from '../clients/client-network.ts';
 import { cancellable } from '../clients/surroundings.ts';
 import type { VirtualSocket } from '../clients/virtual-socket.ts';
 import type { EventQueue } from '../event-queue.ts';
 import { placeHere, runAt, type Host, type Place } from './ambient.ts';
 
 /** The parts of a run that all its processes share. */
-export interface Stage {
+export interface SharedParts {
   readonly queue: EventQueue;
-  readonly lines: Pick<Lines, 'connect' | 'fetch'>;
+  readonly network: Pick<ClientNetwork, 'connect' | 'fetch'>;
   readonly endpoints: readonly string[];
   readonly random: Random;
   unixMs(): number;
@@ -23,7 +23,7 @@ export interface Stage {
 }
 
 export interface LifeParts {
-  readonly stage: Stage;
+  readonly shared: SharedParts;
   readonly who: string;
   /** Begins the ids that its client makes. */
   readonly prefix: string;
@@ -37,7 +37,7 @@ export interface LifeParts {
  */
 export class Life implements Host {
   readonly client: QuorateClient;
-  readonly #stage: Stage;
+  readonly #shared: SharedParts;
   readonly #place: Place;
   readonly #sockets = new Set<VirtualSocket>();
   /** Jobs that wait for the end of a pause, in order. */
@@ -48,11 +48,11 @@ export class Life implements Host {
   #ids = 0;
   isOver = false;
 
-  constructor({ stage, who, prefix, timeoutMs, watched }: LifeParts) {
-    this.#stage = stage;
+  constructor({ shared, who, prefix, timeoutMs, watched }: LifeParts) {
+    this.#shared = shared;
     this.#place = { host: this, who };
     this.client = new QuorateClient(
-      { endpoints: stage.endpoints, timeoutMs },
+      { endpoints: shared.endpoints, timeoutMs },
       {
         after: (ms, job) => this.after(ms, job),
         defer: (job) => void this.after(0, job),
@@ -67,23 +67,23 @@ export class Life implements Host {
   }
 
   now(): number {
-    return this.#stage.queue.nowUs / 1000;
+    return this.#shared.queue.nowUs / 1000;
   }
 
   unixMs(): number {
-    return this.#stage.unixMs();
+    return this.#shared.unixMs();
   }
 
   random(): number {
-    return this.#stage.random.below(2 ** 32) / 2 ** 32;
+    return this.#shared.random.below(2 ** 32) / 2 ** 32;
   }
 
   after(ms: number, job: () => void): () => void {
     const place = placeHere();
-    this.#stage.check((place ?? this.#place).who);
+    this.#shared.check((place ?? this.#place).who);
     place?.onWait?.();
     // Rounded up: otherwise a job that waits for a fraction of a microsecond would fire too early again and again.
-    return cancellable(job, (later) => this.#stage.queue.after(Math.max(0, Math.ceil(ms * 1000)), () => this.enter(later)));
+    return cancellable(job, (later) => this.#shared.queue.after(Math.max(0, Math.ceil(ms * 1000)), () => this.enter(later)));
   }
 
   get isHalted(): boolean {
@@ -132,7 +132,7 @@ export class Life implements Host {
     const job = this.#pauses > 0 ? undefined : this.#held.shift();
     if (job === undefined) return;
     this.#run(job);
-    this.#stage.queue.after(1, () => this.#catchUp());
+    this.#shared.queue.after(1, () => this.#catchUp());
   }
 
   #run(job: () => void): void {
@@ -140,7 +140,7 @@ export class Life implements Host {
     try {
       runAt(this.#place, job);
     } catch (error) {
-      this.#stage.onUncaught(this.#place, 'an uncaught exception', error);
+      this.#shared.onUncaught(this.#place, 'an uncaught exception', error);
     }
   }
 
@@ -149,7 +149,7 @@ export class Life implements Host {
   }
 
   #connect(url: URL): StreamSocket {
-    const socket = this.#stage.lines.connect(url);
+    const socket = this.#shared.network.connect(url);
     socket.isCut = this.#isCut;
     this.#sockets.add(socket);
     socket.on('close', () => this.#sockets.delete(socket));
@@ -167,7 +167,7 @@ export class Life implements Host {
       const fail = (error: unknown): void => void this.after(1, () => reject(error));
       const answered = (answer: HttpAnswer): void => (this.#isCut ? fail(new Error('connection lost')) : this.enter(() => resolve(answer)));
       if (this.#isCut) fail(new Error('the network is unreachable'));
-      else this.#stage.lines.fetch(url, init).then(answered, fail);
+      else this.#shared.network.fetch(url, init).then(answered, fail);
     });
   }
 }

@@ -6,7 +6,7 @@ import type { World } from '../world/world.ts';
 /** Says what an unfinished task waits for, and what a test can do about it. It prefers a child to its parent. */
 export function obstacleIn(world: World, ts: number): string | undefined {
   const state = leaderOf(world)?.state;
-  for (const { id, wait } of world.steps.diaries.live) {
+  for (const { id, wait } of world.steps.stepModel.live) {
     const task = state?.tasks.get(id);
     if (state === undefined || task === undefined || wait?.kind === 'join' || wait?.kind === 'race') continue;
     const [reason] = [...reasonsOf(state, task, ts), ...agentReasonOf(state, task, ts)];

@@ -5,8 +5,8 @@ import { isTemporary } from '../../src/core/retry.ts';
 import { checkLimits } from '../../src/client/timers.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
 import { runAt, type Place } from './ambient.ts';
-import { Life, type Stage } from './life.ts';
-import type { Blow, StepMoment } from './script.ts';
+import { Life, type SharedParts } from './life.ts';
+import type { ProcessFault, StepMoment } from './script.ts';
 import { type Story, type Stretch, wordsOf } from './story.ts';
 import type { SimulatedAgent, SimulatedWorker } from './types.ts';
 import { watchedSteps } from './watched-steps.ts';
@@ -17,15 +17,15 @@ export interface Aim {
   delayAt(wait: number): number | undefined;
   /** The same at the end of the call. */
   delayAtEnd(): number | undefined;
-  strike(hasEnded: boolean): void;
+  inject(hasEnded: boolean): void;
 }
 
 export interface ProgramParts {
-  readonly stage: Stage;
+  readonly shared: SharedParts;
   readonly story: Story;
   /** Returns the faults for a call of a handler. */
   aimsAt(program: Program, task: WorkerTask): readonly Aim[];
-  /** Strikes if a fault waits for this moment. */
+  /** Injects the fault that waits for this moment. */
   onStep(program: Program, task: WorkerTask, moment: StepMoment, step: string): void;
   /** The function of a step is called. */
   onRun(fence: number, step: string, key: string): void;
@@ -65,13 +65,13 @@ export class Program {
 
   start(): void {
     const { life } = this;
-    const { stage, story } = this.#parts;
+    const { shared, story } = this.#parts;
     const run = async (): Promise<void> => {
       try {
         await this.#main(life.client);
       } catch (error) {
         if (life.isOver || this.isRetired) return;
-        if (!isTemporary(error)) return stage.onUncaught({ host: life, who: this.name }, 'an error', error);
+        if (!isTemporary(error)) return shared.onUncaught({ host: life, who: this.name }, 'an error', error);
         story.tell(this.name, `exits: ${wordsOf(error)}`);
         this.#end(true, supervisorMs);
       }
@@ -79,21 +79,21 @@ export class Program {
     life.enter(() => void run());
   }
 
-  strike({ kind, forMs }: Blow): void {
-    const { stage, story } = this.#parts;
+  inject({ kind, forMs }: ProcessFault): void {
+    const { shared, story } = this.#parts;
     story.tell(this.name, `is ${faultWords[kind]}${kind === 'kill' ? ', and down' : ''} for ${forMs / 1000} s`);
     story.add(this.name, faultWords[kind], forMs);
-    if (kind === 'pause' || kind === 'disconnect') stage.queue.after(forMs * 1000, this.life[kind]());
+    if (kind === 'pause' || kind === 'disconnect') shared.queue.after(forMs * 1000, this.life[kind]());
     else this.#end(kind === 'kill', forMs);
   }
 
   #end(resets: boolean, forMs: number): void {
-    const { stage, story } = this.#parts;
+    const { shared, story } = this.#parts;
     this.life.end(resets);
     this.ends++;
     for (const call of story.running) if (call.who === this.name) story.end(call, 'other');
     this.onEnded();
-    stage.queue.after(forMs * 1000, () => {
+    shared.queue.after(forMs * 1000, () => {
       if (this.isRetired) return;
       story.tell(this.name, 'starts again');
       this.life = this.#newLife();
@@ -103,7 +103,7 @@ export class Program {
 
   #newLife(): Life {
     return new Life({
-      stage: this.#parts.stage,
+      shared: this.#parts.shared,
       who: this.name === 'test' ? 'the test' : this.name,
       prefix: `${this.name.slice(0, 32)}-${++this.#lives}`,
       timeoutMs: this.#timeoutMs,
@@ -112,7 +112,7 @@ export class Program {
   }
 
   async #call(life: Life, handler: TaskHandler, [task, context]: Parameters<TaskHandler>): Promise<unknown> {
-    const { stage, story } = this.#parts;
+    const { shared, story } = this.#parts;
     // The library may have had promise jobs left when a fault hit another handler.
     if (life.isHalted) await life.resumed();
     const tell = (text: string): void => (life.isOver ? undefined : story.tell(this.name, text, task.id));
@@ -123,10 +123,10 @@ export class Program {
     const strikeAfter = (ms: number | undefined, aim: Aim): void => {
       if (ms === undefined) return;
       const wasEnded = hasEnded;
-      const strike = (): void => (wasEnded === hasEnded && aims.delete(aim) && !life.isOver ? aim.strike(hasEnded) : undefined);
-      if (hasEnded) this.aimedUntilUs = Math.max(this.aimedUntilUs, stage.queue.nowUs + ms * 1000);
-      if (ms === 0) strike();
-      else stage.queue.after(ms * 1000, strike);
+      const inject = (): void => (wasEnded === hasEnded && aims.delete(aim) && !life.isOver ? aim.inject(hasEnded) : undefined);
+      if (hasEnded) this.aimedUntilUs = Math.max(this.aimedUntilUs, shared.queue.nowUs + ms * 1000);
+      if (ms === 0) inject();
+      else shared.queue.after(ms * 1000, inject);
     };
     const onWait = (): void => {
       // One call of the client sets several timers.
@@ -141,7 +141,7 @@ export class Program {
       hasEnded = true;
       story.end(call, outcome);
       tell(text);
-      stage.check(place.who);
+      shared.check(place.who);
       for (const aim of aims) strikeAfter(aim.delayAtEnd(), aim);
     };
     tell(`begins ${task.id} (attempt ${context.attempt}, fence ${context.fence})`);
@@ -186,7 +186,7 @@ export class Program {
 
   /** The worker would only fail the attempt, and the test might pass. */
   #onThrown(place: Place, error: unknown): void {
-    if (isAssertion(error)) this.#parts.stage.onUncaught(place, 'a failed assertion', error);
+    if (isAssertion(error)) this.#parts.shared.onUncaught(place, 'a failed assertion', error);
   }
 }
 

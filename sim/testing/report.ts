@@ -25,7 +25,7 @@ export interface Finding {
 /** Makes the error for a failed run, and saves its picture. */
 export function failureOf(settings: Settings, seed: number, { trial, faults, dropped, repeats, isSeedOnly }: Finding): SimulationFailure {
   const { pictures } = settings;
-  const { blame, error, where } = defined(trial.mishap, 'the run has failed');
+  const { blame, error, where } = defined(trial.failureCause, 'the run has failed');
   const reason = `${where === undefined ? '' : `${where}: `}${wordsOf(error)}`;
   const headline =
     blame === 'quorate' ? `seed ${seed} found a bug in Quorate, not in your code: ${reason}` : `seed ${seed} fails: ${reason}`;

@@ -4,25 +4,25 @@ import type { Plan } from '../plan/plan.ts';
 
 /** `kill` resets the connections of a process; after `crash`, a loss of power, the nodes have to detect its silence. */
 export const processFaults = ['kill', 'crash', 'pause', 'disconnect'] as const;
-export type ProcessFault = (typeof processFaults)[number];
+export type ProcessFaultKind = (typeof processFaults)[number];
 
-export interface Blow {
-  readonly kind: ProcessFault;
+export interface ProcessFault {
+  readonly kind: ProcessFaultKind;
   readonly forMs: number;
 }
 
 /** A fault of the process whose handler has a task. */
-export interface AimedBlow extends Blow {
+export interface HandlerFault extends ProcessFault {
   readonly line: string;
   /** The id or the type of the task. */
   readonly task: string;
   /** Counts the calls of handlers with such tasks, from 1. */
   readonly call: number;
-  /** Strikes when the handler begins this wait, from 1, or else when it ends. */
+  /** Happens when the handler begins this wait, from 1, or else when it ends. */
   readonly wait: number;
-  /** Strikes so long after that wait has begun, unless the handler ends before. */
+  /** Happens so long after that wait has begun, unless the handler ends before. */
   readonly afterMs: number;
-  /** Strikes so long after the handler's end, if it hasn't before. */
+  /** Happens so long after the handler's end, if it hasn't before. */
   readonly afterEndMs: number;
 }
 
@@ -31,7 +31,7 @@ const stepMoments = ['before', 'during', 'after', 'saved'] as const;
 export type StepMoment = (typeof stepMoments)[number];
 
 /** A fault of the process that reaches a moment of a step. */
-export interface StepBlow extends Blow {
+export interface StepFault extends ProcessFault {
   readonly line: string;
   /** The moment and the step: `after step charge`. */
   readonly when: string;
@@ -39,7 +39,7 @@ export interface StepBlow extends Blow {
   readonly call: number;
 }
 
-export interface TimedBlow extends Blow {
+export interface TimedFault extends ProcessFault {
   readonly line: string;
   readonly atMs: number;
   readonly name: string;
@@ -48,9 +48,9 @@ export interface TimedBlow extends Blow {
 export interface Script {
   /** The cluster and its faults. */
   readonly plan: Plan;
-  readonly timed: readonly TimedBlow[];
-  readonly aimed: readonly AimedBlow[];
-  readonly atSteps: readonly StepBlow[];
+  readonly timed: readonly TimedFault[];
+  readonly aimed: readonly HandlerFault[];
+  readonly atSteps: readonly StepFault[];
 }
 
 /** The faults that any cluster survives. The others of the scenario language need certificates or audits. */
@@ -61,12 +61,12 @@ const repeatSeconds = 3600;
 const snapshotBytes = 1_000_000;
 
 const time = String.raw`(\d{1,5}(?:\.\d+)?m?s)`;
-const blow = String.raw`for ${time} (${processFaults.join('|')})`;
-const timedLine = new RegExp(String.raw`^at ${time} ${blow} (\S+)$`);
+const fault = String.raw`for ${time} (${processFaults.join('|')})`;
+const timedLine = new RegExp(String.raw`^at ${time} ${fault} (\S+)$`);
 const aimedLine = new RegExp(
-  String.raw`^(after|during) (\S+)(?: call ([1-9]\d*))?(?: wait ([1-9]\d*))?(?: after ${time})? ${blow} worker$`,
+  String.raw`^(after|during) (\S+)(?: call ([1-9]\d*))?(?: wait ([1-9]\d*))?(?: after ${time})? ${fault} worker$`,
 );
-const stepLine = new RegExp(String.raw`^((?:${stepMoments.join('|')}) step .+?)(?: call ([1-9]\d*))? ${blow} worker$`);
+const stepLine = new RegExp(String.raw`^((?:${stepMoments.join('|')}) step .+?)(?: call ([1-9]\d*))? ${fault} worker$`);
 
 /** True for a line that waits for a handler or a step. */
 export const isAimed = (line: string): boolean => stepMoments.some((word) => line.startsWith(`${word} `));
@@ -76,7 +76,7 @@ export const namesNodes = (word: string): boolean => /^(n\d+|leader|follower|oth
 
 /** Reads lines of the scenario language, and those that hit processes (docs/guide/testing.md). @throws ScenarioError */
 export function readScript(lines: readonly string[], nodes: number): Script {
-  const [timed, aimed, atSteps, others]: [TimedBlow[], AimedBlow[], StepBlow[], string[]] = [[], [], [], []];
+  const [timed, aimed, atSteps, others]: [TimedFault[], HandlerFault[], StepFault[], string[]] = [[], [], [], []];
   for (const line of lines) {
     const words = line
       .trim()
@@ -101,9 +101,12 @@ export function readFault(line: string, nodes: number): Script {
 }
 
 const msOf = (text = '0s'): number => Math.round(Number.parseFloat(text) * (text.endsWith('ms') ? 1 : 1000));
-const blowOf = (kind = '', length = ''): Blow => ({ kind: processFaults.find((each) => each === kind) ?? 'kill', forMs: msOf(length) });
+const blowOf = (kind = '', length = ''): ProcessFault => ({
+  kind: processFaults.find((each) => each === kind) ?? 'kill',
+  forMs: msOf(length),
+});
 
-function readAimed(words: string, line: string): AimedBlow {
+function readAimed(words: string, line: string): HandlerFault {
   const [, when, task, call = '1', wait, delay, length, kind] = aimedLine.exec(words) ?? [];
   if (task === undefined || (when === 'after' && wait !== undefined))
     throw refusal(

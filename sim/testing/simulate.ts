@@ -47,7 +47,7 @@ export async function search(settings: Settings, test: SimulatedTest, invariants
       return run;
     };
     const trial = await replay(settings.faults);
-    if (trial.mishap !== undefined) throw failureOf(settings, seed, await examine(settings, seed, trial, replay));
+    if (trial.failureCause !== undefined) throw failureOf(settings, seed, await examine(settings, seed, trial, replay));
     sums.seeds++;
     sums.simulatedMs += Math.round(trial.nowMs);
     sums.faults += trial.faults.count;
@@ -66,9 +66,9 @@ export async function search(settings: Settings, test: SimulatedTest, invariants
 async function examine(settings: Settings, seed: number, found: Trial, replay: Replay): Promise<Finding> {
   const all = settings.faults === 'random' ? found.faults.drawn : settings.faults;
   let best: Finding = { trial: found, faults: all, dropped: 0, repeats: true };
-  if (settings.seed !== undefined || found.mishap?.error instanceof RealWaitError) return best;
+  if (settings.seed !== undefined || found.failureCause?.error instanceof RealWaitError) return best;
   const again = await replay(settings.faults);
-  if (again.mishap?.error instanceof RealWaitError) return { ...best, trial: again };
+  if (again.failureCause?.error instanceof RealWaitError) return { ...best, trial: again };
   if (courseOf(again) !== courseOf(found)) return { ...best, repeats: false };
   let runs = Math.min(maxShrinkRuns, Math.max(minShrinkRuns, Math.floor(maxShrinkMs / Math.max(1, found.nowMs))));
   const attempt = async (faults: readonly string[]): Promise<boolean> => {
@@ -88,16 +88,17 @@ async function examine(settings: Settings, seed: number, found: Trial, replay: R
   if (settings.faults === 'random' && best.dropped === 0 && originOf(await replay(all)) !== originOf(found))
     return { ...best, isSeedOnly: true };
   // A test that needs no fault to fail may have kept state from the seed before, which then fails too.
-  const keepsState = seed > 1 && best.faults.length === 0 && (await replay(settings.faults, seed - 1)).mishap !== undefined;
+  const keepsState = seed > 1 && best.faults.length === 0 && (await replay(settings.faults, seed - 1)).failureCause !== undefined;
   return { ...best, repeats: !keepsState };
 }
 
 /** Equal for two runs that have failed in the same way, perhaps with other values in the message. */
-function originOf({ mishap }: Trial): string | undefined {
-  if (mishap === undefined) return undefined;
-  const { blame, error } = mishap;
+function originOf({ failureCause }: Trial): string | undefined {
+  if (failureCause === undefined) return undefined;
+  const { blame, error } = failureCause;
   const frames = error instanceof Error ? (error.stack?.match(/^ +at .*/gm) ?? []).filter((frame) => !frame.includes('node:')) : [];
   return [blame, ...frames.slice(0, 2)].join('\n');
 }
 
-const courseOf = ({ mishap, world, story }: Trial): string => JSON.stringify([wordsOf(mishap?.error), world.trace.hash(), story.lines]);
+const courseOf = ({ failureCause, world, story }: Trial): string =>
+  JSON.stringify([wordsOf(failureCause?.error), world.trace.hash(), story.lines]);

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { isTerminal, type TaskState } from '../../src/tasks/task.ts';
-import type { Deed, Invariant, NodeView } from '../invariants/invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from '../invariants/invariant.ts';
 
 export interface StoryLine {
   readonly atMs: number;
@@ -61,7 +61,7 @@ export class Story implements Invariant {
     if (this.running.delete(call)) Object.assign(call, { toMs: this.now(), outcome });
   }
 
-  onCommand(_node: NodeView, { effects, isFirst }: Deed): void {
+  onCommand(_node: NodeView, { effects, isFirst }: AppliedCommand): void {
     if (!isFirst) return;
     for (const event of effects) {
       if (event.kind === 'step') this.tell('cluster', `step ${event.name} of ${event.task} is saved`, event.task);

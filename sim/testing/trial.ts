@@ -1,22 +1,22 @@
 import { clearTimeout, setTimeout } from 'node:timers';
 import type { QuorateClient } from '../../src/client/client.ts';
 import { namePattern } from '../../src/core/ids.ts';
-import { Lines } from '../clients/lines.ts';
+import { ClientNetwork } from '../clients/client-network.ts';
 import { urlOf } from '../clients/people.ts';
 import type { Invariant } from '../invariants/invariant.ts';
 import type { Mark } from '../trace.ts';
 import { World } from '../world/world.ts';
 import { Ambient, placeHere, type Place, RealWaitError } from './ambient.ts';
 import { callersClient } from './callers-client.ts';
-import { doorsOf } from './doors.ts';
+import { nodeApisOf } from './node-apis.ts';
 import { Faults } from './faults.ts';
 import { replaceGlobals, wait } from './globals.ts';
-import type { Stage } from './life.ts';
+import type { SharedParts } from './life.ts';
 import { obstacleIn } from './obstacle.ts';
 import { dayMs, millisecondsOf, type Settings } from './options.ts';
-import { patientLines } from './patient-lines.ts';
+import { retryingNetwork } from './retrying-network.ts';
 import { Program, type ProgramParts, workerOf } from './program.ts';
-import { Reenactment } from './reenactment.ts';
+import { TaskImport } from './task-import.ts';
 import { namesNodes, readFault, readScript, type Script } from './script.ts';
 import { Story, wordsOf } from './story.ts';
 import { type TaskFile, TaskFileError } from './task-file.ts';
@@ -30,7 +30,7 @@ export interface TrialOptions extends Pick<Settings, 'nodes' | 'faults' | 'limit
 }
 
 /** The reason for which a run has failed. */
-export interface Mishap {
+export interface FailureCause {
   readonly blame: 'test' | 'quorate';
   readonly error: unknown;
   /** Its origin, if the test itself didn't throw it: `an unhandled rejection in worker-1`. */
@@ -38,7 +38,7 @@ export interface Mishap {
 }
 
 /** Random streams of the world that it doesn't use itself. */
-const streams = { lines: 1001, processes: 1002, faults: 1003 } as const;
+const streams = { network: 1001, processes: 1002, faults: 1003 } as const;
 /** Events after which the event loop runs at the latest, so that a test runner's timeout can fire. */
 const maxBatch = 5000;
 /** Longest wait for the first leader. The test begins then, with or without one. */
@@ -63,15 +63,15 @@ export class Trial {
   readonly faults: Faults;
   /** The events of the nodes that a picture shows, with times from the beginning of the test. */
   readonly marks: Mark[] = [];
-  mishap: Mishap | undefined;
+  failureCause: FailureCause | undefined;
   readonly #options: TrialOptions;
   readonly #script: Script;
   readonly #ambient = new Ambient((error) => this.#fail({ blame: 'test', error }));
-  readonly #lines: Lines;
+  readonly #network: ClientNetwork;
   readonly #clocks: WallClocks;
   /** By task and its number of `retry --from`. */
   readonly #knownSteps = new Map<string, Set<string>>();
-  readonly #stage: Stage;
+  readonly #shared: SharedParts;
   readonly #parts: ProgramParts;
   readonly #programs = new Map<string, Program>();
   readonly #unawaited = new Unawaited();
@@ -90,16 +90,16 @@ export class Trial {
     this.#script = readScript(faults === 'random' ? [] : faults, nodes);
     const { story } = this;
     const onMark = (mark: Mark): void => this.#onMark(mark);
-    const world = new World({ seed, plan: this.#script.plan, invariants: [story, ...invariants], onMark, hasGuests: true });
+    const world = new World({ seed, plan: this.#script.plan, invariants: [story, ...invariants], onMark, hasUserClients: true });
     const { queue } = world;
-    const doorOf = doorsOf(world, (error) => this.#fail({ blame: 'quorate', error }));
+    const apiOf = nodeApisOf(world, (error) => this.#fail({ blame: 'quorate', error }));
     this.world = world;
     this.faults = new Faults({ world, story, programs: this.#programs, onWrong: (error) => this.#fail({ blame: 'test', error }) });
-    this.#lines = new Lines({ queue, random: world.stream(streams.lines), doorOf });
+    this.#network = new ClientNetwork({ queue, random: world.stream(streams.network), apiOf });
     this.#clocks = new WallClocks(world, story);
-    this.#stage = {
+    this.#shared = {
       queue,
-      lines: this.#lines,
+      network: this.#network,
       endpoints: world.indices.map(urlOf),
       random: world.stream(streams.processes),
       unixMs: () => this.#clocks.unixMs,
@@ -107,7 +107,7 @@ export class Trial {
       onUncaught: ({ who }, how, error) => this.#fail({ blame: 'test', error, where: `${how} in ${who}` }),
     };
     this.#parts = {
-      stage: this.#stage,
+      shared: this.#shared,
       story,
       aimsAt: (program, task) => this.faults.aimsAt(program, task),
       onStep: (...moment) => this.faults.onStep(...moment),
@@ -124,7 +124,7 @@ export class Trial {
 
   async play(test: SimulatedTest): Promise<this> {
     const restore = replaceGlobals(this.#ambient, {
-      onUncaught: (place, how, error) => this.#stage.onUncaught(place, how, error),
+      onUncaught: (place, how, error) => this.#shared.onUncaught(place, how, error),
       onWarning: ({ who }, warning) => this.story.tell(who, `reports: ${wordsOf(warning)}`),
     });
     try {
@@ -164,8 +164,8 @@ export class Trial {
       this.#ambient.check('the test');
       this.#isOver = true;
     };
-    const stage = { ...this.#stage, lines: patientLines(this.#stage) };
-    const program = new Program({ ...this.#parts, stage }, 'test', main, testTimeoutMs);
+    const shared = { ...this.#shared, network: retryingNetwork(this.#shared) };
+    const program = new Program({ ...this.#parts, shared }, 'test', main, testTimeoutMs);
     program.start();
     this.#watchLimit();
   }
@@ -173,13 +173,13 @@ export class Trial {
   #import(file: TaskFile): void {
     const { story, world } = this;
     const { length } = story.lines;
-    new Reenactment(world, file).play();
+    new TaskImport(world, file).play();
     story.lines.length = length;
     story.tell('cluster', `${file.task.id} goes on from ${this.#knownStepsOf(file.task.id).size} saved steps`);
   }
 
   #knownStepsOf(id: string): Set<string> {
-    const { rewinds, steps = [] } = this.world.steps.diaries.of(id) ?? {};
+    const { rewinds, steps = [] } = this.world.steps.stepModel.of(id) ?? {};
     const known = this.#knownSteps.get(`${rewinds} ${id}`) ?? new Set(steps.map(({ name }) => name));
     this.#knownSteps.set(`${rewinds} ${id}`, known);
     return known;
@@ -198,7 +198,7 @@ export class Trial {
       await real();
     }
     // A handler that hasn't ended may wait for real I/O. If the test passes, to listen with one seed is enough.
-    const listens = this.mishap === undefined ? this.#options.seed === 1 : !(this.mishap.error instanceof RealWaitError);
+    const listens = this.failureCause === undefined ? this.#options.seed === 1 : !(this.failureCause.error instanceof RealWaitError);
     if (listens && this.story.running.size > 0) await ambient.rest(new Promise((resolve) => realTimeout(resolve, lateMs)));
   }
 
@@ -212,16 +212,19 @@ export class Trial {
   }
 
   /** The first reason counts. A real wait explains all others, so it replaces them. */
-  #fail(mishap: Mishap): void {
+  #fail(failureCause: FailureCause): void {
     if (this.#isClosed) return;
     this.#isOver = true;
-    if (this.mishap === undefined || (mishap.error instanceof RealWaitError && !(this.mishap.error instanceof RealWaitError)))
-      this.mishap = mishap;
+    if (
+      this.failureCause === undefined ||
+      (failureCause.error instanceof RealWaitError && !(this.failureCause.error instanceof RealWaitError))
+    )
+      this.failureCause = failureCause;
   }
 
   #onMark(mark: Mark): void {
     if (mark.kind === 'frame' || mark.kind === 'apply') return;
-    if (mark.kind === 'crash') this.#lines.onCrash(mark.node);
+    if (mark.kind === 'crash') this.#network.onCrash(mark.node);
     if (mark.kind === 'leader') this.story.tell('cluster', `n${mark.node + 1} leads`);
     if (this.marks.length < maxMarks) this.marks.push({ ...mark, atUs: this.nowMs * 1000 });
   }

@@ -46,7 +46,7 @@ export class WallClocks {
 
   /** Skips towards the end of a sleep, if tasks only wait. */
   skipSleep(): void {
-    const endTs = [...this.#world.steps.diaries.live].find(({ wait }) => wait?.kind === 'sleep')?.wait?.untilTs;
+    const endTs = [...this.#world.steps.stepModel.live].find(({ wait }) => wait?.kind === 'sleep')?.wait?.untilTs;
     if (endTs !== undefined && endTs - this.unixMs > followMs && this.#isQuiet()) this.#jump(endTs - this.unixMs);
   }
 
@@ -76,6 +76,6 @@ export class WallClocks {
     const { leader, steps, observer } = this.#world;
     const { replica, isPaused } = leader === undefined ? {} : this.#world.machine(leader);
     if (replica === undefined || isPaused === true || replica.appliedIndex < observer.agreed.lastIndex) return undefined;
-    return [...steps.diaries.live].flatMap(({ id }) => replica.state.tasks.get(id) ?? []);
+    return [...steps.stepModel.live].flatMap(({ id }) => replica.state.tasks.get(id) ?? []);
   }
 }

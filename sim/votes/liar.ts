@@ -6,10 +6,10 @@ import { valuesOf } from '../../src/byzantine/agreement/statement.ts';
 import { tallyOf } from '../../src/byzantine/ballots/tally.ts';
 import { expired, type Value, type Witness } from '../../src/byzantine/ballots/witness.ts';
 import type { Random } from '../../src/core/random.ts';
-import type { Forge } from './seals.ts';
+import type { Forge } from './light-notary.ts';
 
 /** The data that a liar can use: everything. */
-export interface Sight {
+export interface Overheard {
   /** Statements of honest members, by index. */
   readonly statements: readonly (Statement | undefined)[];
   readonly ballots: readonly SignedBallot[];
@@ -20,8 +20,8 @@ export interface LiarParts {
   readonly motion: Motion;
   readonly firstLeader: number;
   readonly random: Random;
-  readonly seals: Forge;
-  readonly sight: () => Sight;
+  readonly notary: Forge;
+  readonly overheard: () => Overheard;
 }
 
 const maxRemembered = 30;
@@ -56,7 +56,7 @@ export class Liar {
   }
 
   /** Returns unprompted messages, and sometimes a flood of them. */
-  mischief(): OutgoingStatement[] {
+  extraLies(): OutgoingStatement[] {
     const kind = this.#below(this.#isSubtle ? 2 : 6);
     if (kind === 0) return this.#help();
     if (kind === 1) return this.#scheme();
@@ -70,7 +70,7 @@ export class Liar {
   /** Votes with some members in all phases, so that one of them may decide before the others know. */
   #help(): OutgoingStatement[] {
     return this.#some().flatMap((to) => {
-      const statement = this.#parts.sight().statements[to];
+      const statement = this.#parts.overheard().statements[to];
       const value = statement?.current.findLast((voted) => voted !== undefined);
       if (statement === undefined || value === undefined) return [];
       const { view, viewChange, frozen, previous } = statement;
@@ -121,15 +121,15 @@ export class Liar {
   }
 
   #make(to: MemberIndex): ByzantineMessage {
-    const { motion, seals, member } = this.#parts;
+    const { motion, notary, member } = this.#parts;
     const kind = this.#below(20);
     const { proposal } = motion;
-    if (kind < 3) return { type: 'ballot', ballot: seals.ballot(member, { proposal, voter: member, choices: this.#choices() }) };
+    if (kind < 3) return { type: 'ballot', ballot: notary.ballot(member, { proposal, voter: member, choices: this.#choices() }) };
     // Forged: its voter did not sign it.
-    if (kind < 4) return { type: 'ballot', ballot: seals.ballot(member, { proposal, voter: to, choices: this.#choices() }) };
+    if (kind < 4) return { type: 'ballot', ballot: notary.ballot(member, { proposal, voter: to, choices: this.#choices() }) };
     if (kind < 5) {
       const items = bitmapOf(motion.items, () => this.#below(2) === 0);
-      return { type: 'expiry', expiry: seals.expiry(member, { proposal, voter: member, items }) };
+      return { type: 'expiry', expiry: notary.expiry(member, { proposal, voter: member, items }) };
     }
     if (kind < 8) return { type: 'witness', witness: this.#witness() };
     if (kind < 9) return { type: 'want', value: this.#pick(this.#values()) };
@@ -203,19 +203,19 @@ export class Liar {
    * or expiries.
    */
   #witness(): Witness {
-    const { motion, seals, sight, member } = this.#parts;
+    const { motion, notary, overheard, member } = this.#parts;
     const { proposal } = motion;
     const choices = this.#choices();
-    const own = seals.ballot(member, { proposal, voter: member, choices });
-    const others = sight().ballots.filter(({ ballot }) => ballot.voter !== member && this.#below(8) > 0);
+    const own = notary.ballot(member, { proposal, voter: member, choices });
+    const others = overheard().ballots.filter(({ ballot }) => ballot.voter !== member && this.#below(8) > 0);
     const kind = this.#below(8);
-    const forged = Array.from({ length: motion.n }, (_, voter) => seals.ballot(member, { proposal, voter, choices }));
+    const forged = Array.from({ length: motion.n }, (_, voter) => notary.ballot(member, { proposal, voter, choices }));
     const ballots = kind === 0 ? forged : kind === 1 ? forged.map(() => own) : [...others, own];
     const items = bitmapOf(motion.items, () => true);
     const isForged = kind === 2 && this.#below(2) === 0;
-    const expiries = kind === 2 ? forged.map((_, at) => seals.expiry(member, { proposal, voter: isForged ? at : member, items })) : [];
+    const expiries = kind === 2 ? forged.map((_, at) => notary.expiry(member, { proposal, voter: isForged ? at : member, items })) : [];
     const outcome = kind === 2 ? choices.map(() => expired) : (tallyOf(motion, ballots, []).conclusive ?? choices);
-    const witness = { proposal, value: seals.valueOf(proposal, outcome), outcome, ballots, expiries };
+    const witness = { proposal, value: notary.valueOf(proposal, outcome), outcome, ballots, expiries };
     this.#witnesses = [...this.#witnesses.filter(({ value }) => value !== witness.value), witness].slice(-4);
     return witness;
   }
@@ -226,14 +226,14 @@ export class Liar {
   }
 
   #values(): readonly [Value, ...Value[]] {
-    const { motion, seals } = this.#parts;
+    const { motion, notary } = this.#parts;
     const values = new Set(this.#witnesses.map(({ value }) => value));
     for (const statement of this.#honest()) for (const value of valuesOf(statement)) values.add(value);
-    return [seals.valueOf(motion.proposal, this.#choices()), ...values];
+    return [notary.valueOf(motion.proposal, this.#choices()), ...values];
   }
 
   #honest(): Statement[] {
-    return this.#parts.sight().statements.filter((statement) => statement !== undefined);
+    return this.#parts.overheard().statements.filter((statement) => statement !== undefined);
   }
 
   #pick<T>(from: readonly [T, ...T[]]): T;

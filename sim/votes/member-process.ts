@@ -6,7 +6,7 @@ import type { Memory, EngineReady } from '../../src/byzantine/ready.ts';
 import { emptyMemory } from '../../src/byzantine/ready.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { Seals } from './seals.ts';
+import type { LightNotary } from './light-notary.ts';
 import type { Opinion } from './vote-plan.ts';
 
 /** The events that a process reports to its world. */
@@ -24,7 +24,7 @@ export interface ProcessParts {
   readonly opinion: Opinion | undefined;
   readonly queue: EventQueue;
   readonly random: Random;
-  readonly seals: Seals;
+  readonly notary: LightNotary;
   readonly listener: ProcessListener;
 }
 
@@ -75,10 +75,10 @@ export class MemberProcess {
 
   start(): void {
     if (this.#engine !== undefined) return;
-    const { motion, member: self, seals, timeoutMs, opinion, queue } = this.#parts;
+    const { motion, member: self, notary, timeoutMs, opinion, queue } = this.#parts;
     const boot = ++this.#boot;
     const memory = boot === 1 ? undefined : (this.#disk ?? emptyMemory(boot));
-    const options = { motion, self, boot, notary: seals, timeoutMs, viewMs: () => firstViewMs };
+    const options = { motion, self, boot, notary, timeoutMs, viewMs: () => firstViewMs };
     this.#engine = new Engine(memory === undefined ? options : { ...options, memory }, this.#nowMs);
     if (opinion !== undefined) {
       const engine = this.#engine;
@@ -127,8 +127,8 @@ export class MemberProcess {
   }
 
   #carryOut(engine: Engine, ready: EngineReady): void {
-    const { seals, random, queue, listener } = this.#parts;
-    for (const unsigned of ready.toSign) engine.signed(this.#sign(unsigned, seals), this.#nowMs);
+    const { notary, random, queue, listener } = this.#parts;
+    for (const unsigned of ready.toSign) engine.signed(this.#sign(unsigned, notary), this.#nowMs);
     listener.ready(this, ready);
     if (ready.decided !== undefined) this.#hasDecided = true;
     if (ready.save === undefined) return this.#send(ready);
@@ -149,8 +149,8 @@ export class MemberProcess {
     this.#disk = save;
   }
 
-  #sign(unsigned: Ballot | Expiry, seals: Seals): ReturnType<Seals['ballot']> | ReturnType<Seals['expiry']> {
-    return 'choices' in unsigned ? seals.ballot(this.member, unsigned) : seals.expiry(this.member, unsigned);
+  #sign(unsigned: Ballot | Expiry, notary: LightNotary): ReturnType<LightNotary['ballot']> | ReturnType<LightNotary['expiry']> {
+    return 'choices' in unsigned ? notary.ballot(this.member, unsigned) : notary.expiry(this.member, unsigned);
   }
 
   #send(ready: EngineReady): void {

@@ -80,14 +80,14 @@ export function drawVotePlan(random: Random, { n, faulty, lie: only }: VoteSetti
   const agreed = random.below(options);
   const castsWithin = 1 + random.below(chance(50) ? 20 : 600);
   const agreement = [50, 70, 90, 100][random.below(4)] ?? 0;
-  const camps = only === 'twins' || chance(30) ? campsOf(members, lies) : undefined;
+  const sides = only === 'twins' || chance(30) ? drawSides(members, lies) : undefined;
   const items = chance(85) ? 1 : 2 + random.below(2);
   const minSupport = chance(70) ? quorum : quorum + random.below(n - quorum + 1);
   // The honest ballots fall just short of deciding an option, so that liars can tip the result.
   const pivotal = chance(40) ? minSupport - 1 - random.below(Math.max(1, f)) : n;
   const isAgainst = (process: number): boolean => lies.slice(0, process).filter((lie) => lie === undefined).length >= pivotal;
   const opinions = members.map((member, process) => {
-    const other = camps?.[process] ?? Number(pivotal < n && lies[member] === undefined && isAgainst(process));
+    const other = sides?.[process] ?? Number(pivotal < n && lies[member] === undefined && isAgainst(process));
     const liked = (agreed + other) % options;
     const choice = (): number => (chance(agreement) ? liked : chance(10) ? abstain : random.below(options));
     const [choices, later] = [Uint8Array.from({ length: items }, choice), Uint8Array.from({ length: items }, choice)];
@@ -104,7 +104,7 @@ export function drawVotePlan(random: Random, { n, faulty, lie: only }: VoteSetti
     timeoutMs: 100 + random.below(1500),
     firstLeader: random.below(n),
     opinions,
-    rounds: drawRounds(random, members, camps, chaosMs),
+    rounds: drawRounds(random, members, sides, chaosMs),
     calmReach: drawCalm(random, liars),
     loss: chance(50) ? 0 : random.below(30),
     doubled: chance(50) ? 0 : random.below(20),
@@ -128,23 +128,23 @@ function drawLies(random: Random, n: number, f: number, lie: Lie | undefined): (
   return lies;
 }
 
-/** Two camps of similar size with different wishes, and a copy of every twin in each. */
-const campsOf = (members: readonly MemberIndex[], lies: readonly (Lie | undefined)[]): number[] => {
+/** Two sides of similar size with different wishes, and a copy of every twin in each. */
+const drawSides = (members: readonly MemberIndex[], lies: readonly (Lie | undefined)[]): number[] => {
   let honest = 0;
   return members.map((member, process) => (lies[member] === 'twins' ? Number(member < process) : honest++ % 2));
 };
 
 /**
- * Draws full connectivity, partitions into two or three groups, and one-way cuts. If there are camps, they are the two
+ * Draws full connectivity, partitions into two or three groups, and one-way cuts. If there are sides, they are the two
  * groups.
  */
-function drawRounds(random: Random, members: readonly MemberIndex[], camps: readonly number[] | undefined, chaosMs: number): Round[] {
+function drawRounds(random: Random, members: readonly MemberIndex[], sides: readonly number[] | undefined, chaosMs: number): Round[] {
   const all = 2 ** members.length - 1;
   const rounds: Round[] = [];
   for (let atMs = 0; atMs < chaosMs; ) {
     atMs = Math.min(chaosMs, atMs + 20 + random.below(600));
-    const kind = camps !== undefined && random.below(2) === 0 ? 1 : random.below(4);
-    const groups = (kind === 1 && camps) || members.map(() => random.below(kind === 1 ? 2 : 3));
+    const kind = sides !== undefined && random.below(2) === 0 ? 1 : random.below(4);
+    const groups = (kind === 1 && sides) || members.map(() => random.below(kind === 1 ? 2 : 3));
     const reach = members.map((_, from) => {
       if (kind === 0) return all;
       if (kind === 3) return all & ~random.below(all + 1) & ~random.below(all + 1);

@@ -6,11 +6,11 @@ import type { Outcome } from '../../src/byzantine/ballots/witness.ts';
 import type { Random } from '../../src/core/random.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Trace } from '../trace.ts';
-import type { Sight } from './liar.ts';
+import type { Overheard } from './liar.ts';
 import { Liar } from './liar.ts';
 import type { ProcessListener } from './member-process.ts';
 import { MemberProcess } from './member-process.ts';
-import { proposalNumber, Seals } from './seals.ts';
+import { proposalNumber, LightNotary } from './light-notary.ts';
 import { VoteChecks } from './vote-checks.ts';
 import type { VotePlan } from './vote-plan.ts';
 import { membersOf } from './vote-plan.ts';
@@ -35,7 +35,7 @@ export class VoteWorld implements ProcessListener {
   readonly #plan: VotePlan;
   readonly #random: Random;
   readonly #motion: Motion;
-  readonly #seals = new Seals();
+  readonly #notary = new LightNotary();
   readonly #processes: readonly MemberProcess[];
   readonly #liars = new Map<MemberIndex, Liar>();
   readonly #ballots = new Set<SignedBallot>();
@@ -49,14 +49,14 @@ export class VoteWorld implements ProcessListener {
     const { n, items, options, minSupport, firstLeader, timeoutMs, opinions } = plan;
     this.#motion = { proposal: proposalNumber(firstLeader), n, items, options, minSupport };
     const liars = [...plan.lies.keys()].filter((member) => plan.lies[member] !== undefined);
-    this.#checks = new VoteChecks({ motion: this.#motion, notary: this.#seals, liars: new Set(liars) });
+    this.#checks = new VoteChecks({ motion: this.#motion, notary: this.#notary, liars: new Set(liars) });
     this.#reach = plan.rounds[0]?.reach ?? plan.calmReach;
-    const parts = { motion: this.#motion, timeoutMs, queue: this.queue, random, seals: this.#seals, listener: this };
+    const parts = { motion: this.#motion, timeoutMs, queue: this.queue, random, notary: this.#notary, listener: this };
     this.#processes = membersOf(plan.lies).map((member, index) => new MemberProcess({ ...parts, index, member, opinion: opinions[index] }));
     for (const [member, lie] of plan.lies.entries()) {
       if (lie !== 'liar') continue;
-      const { seals, sight } = { seals: this.#seals, sight: () => this.#sight() };
-      this.#liars.set(member, new Liar({ member, motion: this.#motion, firstLeader, random, seals, sight }));
+      const overheard = (): Overheard => this.#overheard();
+      this.#liars.set(member, new Liar({ member, motion: this.#motion, firstLeader, random, notary: this.#notary, overheard }));
     }
   }
 
@@ -70,7 +70,7 @@ export class VoteWorld implements ProcessListener {
       this.#at(fromMs, () => this.#connect(round.reach));
     }
     for (const { member, atMs, downMs } of this.#plan.crashes) this.#at(atMs, () => this.#crash(member, downMs));
-    for (const [member, liar] of this.#liars) this.#doMischief(member, liar);
+    for (const [member, liar] of this.#liars) this.#sendExtraLies(member, liar);
     this.#runUntil(untilMs);
   }
 
@@ -167,14 +167,14 @@ export class VoteWorld implements ProcessListener {
     this.queue.after(downMs * 1000, () => process.start());
   }
 
-  #doMischief(member: MemberIndex, liar: Liar): void {
+  #sendExtraLies(member: MemberIndex, liar: Liar): void {
     this.queue.after((5 + this.#random.below(this.#isCalm ? 400 : 60)) * 1000, () => {
-      for (const outgoing of liar.mischief()) this.#carry(member, outgoing);
-      this.#doMischief(member, liar);
+      for (const outgoing of liar.extraLies()) this.#carry(member, outgoing);
+      this.#sendExtraLies(member, liar);
     });
   }
 
-  #sight(): Sight {
+  #overheard(): Overheard {
     const isHonest = ({ member }: MemberProcess): boolean => this.#plan.lies[member] === undefined;
     const statements = this.#processes.map((process) => (isHonest(process) ? process.engine?.statement : undefined));
     return { statements, ballots: [...new Map([...this.#ballots].map((signed) => [signed.ballot.voter, signed])).values()] };

@@ -3,7 +3,7 @@ import { flawOfTimeouts, formatExpectation } from '../plan/plan-text.ts';
 import { calmNetwork, calmPlan, defaultTimeouts, type Expectation, type IneffectiveLine, hasDeadline, type Plan } from '../plan/plan.ts';
 import { expectAll, workingLeader } from '../world/expectations.ts';
 import { LineEffects } from '../world/line-effects.ts';
-import { schedule } from '../world/steps.ts';
+import { schedule } from '../world/faults.ts';
 import { type Spread, spreadOf, upperMean } from './figures.ts';
 import { NeverWhole, Trial, type Writes } from './trial.ts';
 

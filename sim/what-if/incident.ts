@@ -16,7 +16,7 @@ export interface Incident {
   readonly endMs: number;
 }
 
-interface Reign {
+interface Leadership {
   readonly atMs: number;
   readonly leader: string;
   readonly term: number;
@@ -42,14 +42,14 @@ export function scenarioFrom({ title, nodes, timeouts, fsyncMs, fromMs, endMs }:
   if (faults.length === 0) throw new ScenarioError('no node remembers a lost link; a node forgets its record when it restarts');
   const timeOf = clockOf(faults, unitMs);
   const placeOf = (name: string): number => nodes.findIndex((node) => node.name === name);
-  const reigns = reignsIn(nodes).filter(({ leader }) => placeOf(leader) >= 0);
+  const leaderships = leadershipsIn(nodes).filter(({ leader }) => placeOf(leader) >= 0);
   const steps = faults.flatMap((fault, i): Step[] => {
     const groups = fault.groups.map((group) => group.map(placeOf));
     const action: Action =
       fault.kind === 'split' || fault.kind === 'cut' ? { kind: fault.kind, groups } : { kind: fault.kind, who: groups.flat() };
     const step = { atMs: timeOf(fault.fromMs), forMs: timeOf(fault.toMs) - timeOf(fault.fromMs), action };
     const isAfterCalm = faults.slice(0, i).every(({ toMs }) => toMs < fault.fromMs - (transferLead + 1) * unitMs);
-    const leader = isAfterCalm ? reigns.findLast(({ atMs }) => atMs <= fault.fromMs)?.leader : undefined;
+    const leader = isAfterCalm ? leaderships.findLast(({ atMs }) => atMs <= fault.fromMs)?.leader : undefined;
     if (leader === undefined) return [step];
     return [{ atMs: step.atMs - transferLead * unitMs, forMs: 0, action: { kind: 'transfer', who: [placeOf(leader)] } }, step];
   });
@@ -64,7 +64,7 @@ export function scenarioFrom({ title, nodes, timeouts, fsyncMs, fromMs, endMs }:
         : [],
     ),
     'The record has no round trips, losses or clients. Set `network` or `link` to those of your cluster.',
-    ...reigns
+    ...leaderships
       .filter(({ atMs }) => atMs > (faults[0]?.fromMs ?? 0))
       .slice(0, maxListed)
       .map(({ atMs, leader, term }) => `Recorded: ${names[placeOf(leader)]} leads term ${term} from ${timeOf(atMs) / 1000}s.`),
@@ -84,14 +84,15 @@ function clockOf(faults: readonly Fault[], unitMs: number): (realMs: number) => 
 }
 
 /** The leader of each term, and since when it was known. A split's first leader is from before the split. */
-function reignsIn(nodes: readonly Witness[]): readonly Reign[] {
-  const reigns = new Map<number, Reign>();
+function leadershipsIn(nodes: readonly Witness[]): readonly Leadership[] {
+  const leaderships = new Map<number, Leadership>();
   for (const { happenings, startMs } of nodes.flatMap(({ splits }) => splits)) {
     const beganMs = happenings.reduce((ms, { atMs, silenceMs = 0 }) => Math.min(ms, atMs - silenceMs), startMs);
     for (const [i, { leader, term = 0, atMs }] of happenings.filter(({ kind }) => kind === 'leader').entries()) {
       const sinceMs = i === 0 ? beganMs : atMs;
-      if (typeof leader === 'string' && sinceMs < (reigns.get(term)?.atMs ?? Infinity)) reigns.set(term, { atMs: sinceMs, leader, term });
+      if (typeof leader === 'string' && sinceMs < (leaderships.get(term)?.atMs ?? Infinity))
+        leaderships.set(term, { atMs: sinceMs, leader, term });
     }
   }
-  return [...reigns.values()].toSorted((a, b) => a.term - b.term);
+  return [...leaderships.values()].toSorted((a, b) => a.term - b.term);
 }

@@ -10,9 +10,9 @@ import type { StateEvent } from '../../src/tasks/events.ts';
 import { defaultQueue } from '../../src/tasks/task.ts';
 import { decodeEntry } from '../../src/wire/commands.ts';
 import { registrationOf } from '../balance/bare-leader.ts';
-import { deedsIn } from '../invariants/batch-deeds.ts';
-import type { Deed } from '../invariants/invariant.ts';
-import { isWrite } from '../invariants/steps/diaries.ts';
+import { splitBatch } from '../invariants/command-batches.ts';
+import type { AppliedCommand } from '../invariants/invariant.ts';
+import { isWrite } from '../model/step-model.ts';
 
 /** A command with its place and time in the log. */
 export interface Logged {
@@ -55,7 +55,7 @@ export interface Attempt {
 }
 
 /** The behaviour of an agent, over all its registrations. */
-export interface Habits {
+export interface AgentBehaviour {
   readonly types: Set<string>;
   /** Times from a free slot to the next task, while one was waiting. */
   readonly restsMs: number[];
@@ -106,7 +106,7 @@ export class RecordedWork {
   readonly inputs: readonly Logged[];
   readonly events: StateEvent[] = [];
   readonly attempts = new Map<TaskId, Attempt[]>();
-  readonly habits = new Map<AgentId, Habits>();
+  readonly behaviour = new Map<AgentId, AgentBehaviour>();
   /** By generation. */
   readonly lives = new Map<number, Life>();
   /** Agents and queues from before the stretch, whose settings are guessed. */
@@ -132,7 +132,7 @@ export class RecordedWork {
     return new RecordedWork(
       log,
       guessEarlier(log, (agent) => {
-        const { mostHeld, mostRunning } = first.#habitsOf(agent);
+        const { mostHeld, mostRunning } = first.#behaviourOf(agent);
         return Math.max(1, mostHeld - maxAhead, mostRunning === 0 ? mostHeld : mostRunning);
       }),
     );
@@ -163,10 +163,10 @@ export class RecordedWork {
     const events: StateEvent[] = [];
     const sent = { session: 0, seq: 0, acked: 0, idempotencyKey, command };
     const result = this.#state.apply(index, ts, sent, events);
-    for (const deed of deedsIn({ index, command: sent, result, effects: events, isFirst: true })) this.#record(deed);
+    for (const applied of splitBatch({ index, command: sent, result, effects: events, isFirst: true })) this.#record(applied);
   }
 
-  #record({ index, command: { command, idempotencyKey }, result: { ok }, effects: events }: Deed): void {
+  #record({ index, command: { command, idempotencyKey }, result: { ok }, effects: events }: AppliedCommand): void {
     const now = this.#state.ts;
     if (inputs.has(command.op)) this.#inputs.push({ index, ts: now, command, idempotencyKey });
     if (command.op === 'ReceiveTasks') for (const { fence } of command.tasks) this.#onReceived(this.#byFence.get(fence));
@@ -179,7 +179,7 @@ export class RecordedWork {
 
   #onReceived(attempt: Attempt | undefined): void {
     if (attempt === undefined) return;
-    this.#habitsOf(attempt.agent).hasRenewed = true;
+    this.#behaviourOf(attempt.agent).hasRenewed = true;
     attempt.life.activeTs = this.#state.ts;
   }
 
@@ -187,11 +187,11 @@ export class RecordedWork {
     const attempt = this.#byFence.get(command.fence);
     if (attempt === undefined || attempt.reply !== undefined) return;
     const afterMs = ts - (attempt.beganTs ?? ts);
-    const habits = this.#habitsOf(attempt.agent);
+    const behaviour = this.#behaviourOf(attempt.agent);
     attempt.reply = { command, afterMs };
     attempt.life.activeTs = ts;
-    habits.wasLate ||= attempt.renewedMs !== undefined;
-    habits.hasRenewed ||= isAccepted && afterMs > leaderLeaseMs(this.#state.tasks.get(command.task)?.leaseMs ?? Infinity);
+    behaviour.wasLate ||= attempt.renewedMs !== undefined;
+    behaviour.hasRenewed ||= isAccepted && afterMs > leaderLeaseMs(this.#state.tasks.get(command.task)?.leaseMs ?? Infinity);
     if (command.op !== 'ReleaseTask') return;
     const isDraining = this.#state.registry.get(attempt.agent)?.state === 'draining';
     if (isDraining || command.begun === false || command.unsent === true || attempt.beganTs === undefined) attempt.isTelling = false;
@@ -216,7 +216,7 @@ export class RecordedWork {
     };
     this.#lifeOf.set(id, life);
     this.lives.set(generation, life);
-    this.#habitsOf(id);
+    this.#behaviourOf(id);
   }
 
   #onTask({ task, type, state, fence, agent, reason, ran, waitedMs = 0, ts }: Extract<StateEvent, { readonly kind: 'task' }>): void {
@@ -224,17 +224,17 @@ export class RecordedWork {
     if (state === 'assigned' && agent !== undefined && life !== undefined) {
       const beganTs = life.held.length < life.concurrency ? ts : undefined;
       const attempt = { agent, life, type, beganTs, endedTs: undefined, renewedMs: undefined, reply: undefined, isTelling: true };
-      const habits = this.#habitsOf(agent);
-      if (life.held.length === life.concurrency - 1 && ts - waitedMs < life.freedTs) habits.restsMs.push(ts - life.freedTs);
+      const behaviour = this.#behaviourOf(agent);
+      if (life.held.length === life.concurrency - 1 && ts - waitedMs < life.freedTs) behaviour.restsMs.push(ts - life.freedTs);
       life.activeTs = ts;
-      habits.types.add(type);
-      habits.mostHeld = Math.max(habits.mostHeld, life.held.push(attempt));
+      behaviour.types.add(type);
+      behaviour.mostHeld = Math.max(behaviour.mostHeld, life.held.push(attempt));
       this.#byFence.set(fence, attempt);
       this.attempts.set(task, [...(this.attempts.get(task) ?? []), attempt]);
     }
     if (state === 'running' && agent !== undefined) {
       const running = [...this.#state.tasks.assignedTo(agent)].filter((one) => one.state === 'running').length;
-      this.#habitsOf(agent).mostRunning = Math.max(this.#habitsOf(agent).mostRunning, running);
+      this.#behaviourOf(agent).mostRunning = Math.max(this.#behaviourOf(agent).mostRunning, running);
     }
     const ended = ran === undefined ? undefined : this.#byFence.get(fence);
     if (ended === undefined) return;
@@ -249,8 +249,8 @@ export class RecordedWork {
     else if (ended.reply === undefined) ended.isTelling = false;
   }
 
-  #habitsOf(agent: AgentId): Habits {
-    const habits = this.habits.get(agent) ?? {
+  #behaviourOf(agent: AgentId): AgentBehaviour {
+    const behaviour = this.behaviour.get(agent) ?? {
       types: new Set(),
       restsMs: [],
       hasRenewed: false,
@@ -258,8 +258,8 @@ export class RecordedWork {
       mostHeld: 0,
       mostRunning: 0,
     };
-    this.habits.set(agent, habits);
-    return habits;
+    this.behaviour.set(agent, behaviour);
+    return behaviour;
   }
 }
 

@@ -46,7 +46,7 @@ export class WorkModel {
       append(replies, agent, reply);
     }
     for (const [key, all] of times) if (key.startsWith('\n') || all.length >= leastForSpeed) this.#usualMs.set(key, median(all));
-    for (const [agent, { restsMs }] of work.habits) this.#restMs.set(agent, median(restsMs) ?? 0);
+    for (const [agent, { restsMs }] of work.behaviour) this.#restMs.set(agent, median(restsMs) ?? 0);
     for (const [agent, all] of replies) {
       const successRate = all.filter(({ command }) => command.op === 'CompleteTask').length / all.length;
       this.reports.set(agent, { latencyMs: median(all.map(({ afterMs }) => afterMs)), successRate });
@@ -63,7 +63,7 @@ export class WorkModel {
     const script = this.#scriptOf(id);
     // A task that failed or hung to the end would do so again.
     const attempt = script[used] ?? script.at(-1);
-    const { wasLate = false, hasRenewed = false } = this.#work.habits.get(agent) ?? {};
+    const { wasLate = false, hasRenewed = false } = this.#work.behaviour.get(agent) ?? {};
     const ownRenewedMs = wasLate && !hasRenewed ? 0 : Infinity;
     const done = { op: 'CompleteTask', task: id, fence, result: 'null' } as const;
     if (attempt?.reply !== undefined) {

@@ -98,7 +98,7 @@ export class WorkReplay {
     const { state, demand } = this.#leader;
     demand.clear();
     for (const agent of state.registry.all()) {
-      const types = this.#work.habits.get(agent.id)?.types;
+      const types = this.#work.behaviour.get(agent.id)?.types;
       const slots = agent.concurrency - agent.load - (this.#resting.get(agent.id) ?? 0);
       if (types !== undefined && this.#ts <= this.#silenceOf(agent.generation)) demand.set(agent.id, { slots: Math.max(0, slots), types });
     }

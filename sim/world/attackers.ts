@@ -17,11 +17,11 @@ import { simulatedKeys } from './simulated-keys.ts';
 import { voteKeysOf } from './vote-keys.ts';
 
 /** The ways in which a member can be dishonest for a while. Each is a fault of a plan. */
-export type Manner = 'attack' | 'twist' | 'betray' | 'forge';
+export type AttackKind = 'attack' | 'twist' | 'betray' | 'forge';
 
 /** A dishonest member. */
 interface Attacker {
-  readonly manners: Set<Manner>;
+  readonly attackKinds: Set<AttackKind>;
   readonly fields: FieldLiar;
   /** It lies in one field of so many, so that the lies with a lasting effect don't always hide the others. */
   readonly oneIn: number;
@@ -54,7 +54,7 @@ const reactionUs = 50;
  * Dishonest members. Their nodes work like all others, and besides send the lies and floods of `sim/attacks`, frames
  * of other nodes as their own, damaged frames, and rubbish. They try to spoil each election that they see.
  * None of it may have a lasting effect, so all invariants hold. In a world with certificates they also change the
- * frames of their own nodes (`sim/guarded/court.ts`). In every world they change single fields of them.
+ * frames of their own nodes (`sim/guarded/guarded-world.ts`). In every world they change single fields of them.
  *
  * Only with `betray` do they lie about what they have stored or promised: Raft relies on that, and only certificates
  * help (docs/internals/threats.md).
@@ -77,22 +77,22 @@ export class Attackers {
     return this.#attackers.size === 0;
   }
 
-  /** True if the node is dishonest now, in this manner or in any. */
-  has(node: number, manner?: Manner): boolean {
+  /** True if the node is dishonest now, by this kind of attack or by any. */
+  has(node: number, attackKind?: AttackKind): boolean {
     const attacker = this.#attackers.get(node);
-    return attacker !== undefined && (manner === undefined || attacker.manners.has(manner));
+    return attacker !== undefined && (attackKind === undefined || attacker.attackKinds.has(attackKind));
   }
 
-  begin(node: number, manner: Manner): void {
+  begin(node: number, attackKind: AttackKind): void {
     const attacker = this.#attackers.get(node) ?? {
-      manners: new Set(),
+      attackKinds: new Set(),
       fields: new FieldLiar(this.#ports.random),
       oneIn: 2 ** this.#below(4),
       chosen: new Map(),
     };
     this.#attackers.set(node, attacker);
-    attacker.manners.add(manner);
-    if (manner !== 'attack' || this.#heard.has(node)) return;
+    attacker.attackKinds.add(attackKind);
+    if (attackKind !== 'attack' || this.#heard.has(node)) return;
     const heard: Uint8Array[] = [];
     this.#heard.set(node, heard);
     const again = (): void => {
@@ -103,11 +103,11 @@ export class Attackers {
     again();
   }
 
-  end(node: number, manner: Manner): void {
-    const manners = this.#attackers.get(node)?.manners;
-    manners?.delete(manner);
-    if (manners?.size === 0) this.#attackers.delete(node);
-    if (manner === 'attack') this.#heard.delete(node);
+  end(node: number, attackKind: AttackKind): void {
+    const attackKinds = this.#attackers.get(node)?.attackKinds;
+    attackKinds?.delete(attackKind);
+    if (attackKinds?.size === 0) this.#attackers.delete(node);
+    if (attackKind === 'attack') this.#heard.delete(node);
   }
 
   endAll(): void {
@@ -119,26 +119,26 @@ export class Attackers {
   twist({ index, id, replica, votes }: Machine, to: number, frame: Uint8Array): readonly Uint8Array[] {
     const attacker = this.#attackers.get(index);
     if (attacker === undefined || replica === undefined) return [frame];
-    const { manners, fields } = attacker;
+    const { attackKinds, fields } = attacker;
     const sender = Object.assign(this.liarOf(replica), { votes: votes && voteKeysOf(id, votes) });
-    const forged = manners.has('forge') ? fields.forge(sender, frame) : undefined;
+    const forged = attackKinds.has('forge') ? fields.forge(sender, frame) : undefined;
     if (forged !== undefined) this.counts.forgeries++;
-    if (manners.has('forge')) return [forged ?? frame];
+    if (attackKinds.has('forge')) return [forged ?? frame];
     const lie = fields.twist(sender, frame, (field) => this.#mayChange(attacker, field));
     if (lie === undefined || silencesItself(lie)) return [frame];
     // A made-up advert under its own name has a high number, which the others have to believe.
-    if (advertFieldOf(lie.field) === 'node' && lie.value === id && !manners.has('betray')) return [frame];
+    if (advertFieldOf(lie.field) === 'node' && lie.value === id && !attackKinds.has('betray')) return [frame];
     this.counts.twists++;
     this.#ports.trace.note(index, () => `tells n${to + 1} that ${claimOf(lie)}`);
     return [lie.frame, frame];
   }
 
-  #mayChange({ manners, oneIn, chosen }: Attacker, field: string): boolean {
+  #mayChange({ attackKinds, oneIn, chosen }: Attacker, field: string): boolean {
     if (!chosen.has(field)) chosen.set(field, this.#below(oneIn) === 0);
     if (chosen.get(field) !== true) return false;
     // The others can't tell lies about its own links from a split.
     if (this.#ports.isHealed() && advertFieldOf(field) !== undefined) return false;
-    return manners.has('betray') || !isBelieved(field);
+    return attackKinds.has('betray') || !isBelieved(field);
   }
 
   /** Called with each frame that a node receives. */

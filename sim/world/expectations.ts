@@ -3,7 +3,7 @@ import { majority } from '../../src/core/quorum.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { formatExpectation, formatStep, nameOf } from '../plan/plan-text.ts';
 import type { Expectation, Plan, Step } from '../plan/plan.ts';
-import { resolve } from './steps.ts';
+import { resolve } from './faults.ts';
 import type { World } from './world.ts';
 
 /** Thrown when a run does not do what its scenario expects. */

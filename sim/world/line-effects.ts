@@ -1,6 +1,6 @@
 import { tooLate } from '../plan/lines.ts';
 import type { Action, FaultLine, IneffectiveLine, Plan, Step } from '../plan/plan.ts';
-import type { Outcome } from './steps.ts';
+import type { Outcome } from './faults.ts';
 
 /** Faults that do nothing unless they last. */
 const lasting: ReadonlySet<Action['kind']> = new Set([
@@ -67,7 +67,7 @@ export class LineEffects {
     return missed === 0 ? undefined : `had no effect ${missed} of ${missed + tally.happened} times: ${this.#cause(line, tally)}`;
   }
 
-  #cause({ action, firstMs, forMs, cue }: FaultLine, tally: Tally): string {
+  #cause({ action, firstMs, forMs, trigger }: FaultLine, tally: Tally): string {
     const { faultyMs, isExact } = this.#plan;
     if (firstMs >= faultyMs) return `it ${tooLate(firstMs, faultyMs)}`;
     const hint = isExact !== true && (action.kind === 'crash' || action.kind === 'kill') ? '; the line `exact faults` forces it' : '';
@@ -75,6 +75,6 @@ export class LineEffects {
     if (tally.idle > 0) return 'it found no node or link to act on';
     if (tally.void > 0)
       return forMs === 0 && action.kind !== 'clock' ? 'it lasts no time; add a duration, such as `for 3s`' : 'it changes nothing';
-    return `its event (${action.kind === 'ambush' ? 'election' : cue}) did not come before the scenario ended at ${faultyMs / 1000}s`;
+    return `its event (${action.kind === 'ambush' ? 'election' : trigger}) did not come before the scenario ended at ${faultyMs / 1000}s`;
   }
 }

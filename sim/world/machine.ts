@@ -9,7 +9,7 @@ import type { Replica } from '../../src/replica/replica.ts';
 import { runRoutine } from '../../src/storage/routine.ts';
 import { nextBoot } from '../../src/storage/start-files.ts';
 import type { Voting } from '../../src/voting/votes.ts';
-import type { Door } from '../clients/people.ts';
+import type { NodeApi } from '../clients/people.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Observer } from '../invariants/observer.ts';
 import { HistoryDisk } from '../storage/history-disk.ts';
@@ -123,8 +123,8 @@ export class Machine {
   }
 
   /** The interface for clients in this life of the node. */
-  get door(): Door | undefined {
-    return this.#process?.door;
+  get api(): NodeApi | undefined {
+    return this.#process?.api;
   }
 
   get isUp(): boolean {
@@ -184,7 +184,7 @@ export class Machine {
     const onFatal = (error: unknown): void => {
       const isDamage = codeOf(error) === 'damaged' && (this.disk.isRotten || this.#process?.node.startCount.isOlderCopy === true);
       if (!isDiskFailure(error) && !isDamage) throw error;
-      if (isDamage && !this.disk.isRotten) this.olderCopy?.onForsaken(this.#process);
+      if (isDamage && !this.disk.isRotten) this.olderCopy?.onDiscarded(this.#process);
       soon(() => this.#endAfterDiskFailure(isDamage || this.disk.isRotten));
     };
     const files = this.disk.files.openedBy(later);

@@ -14,8 +14,8 @@ import type { Guard } from '../../src/replica/guarded/guard.ts';
 import { type ReplicaOptions, ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import type { SmallFiles, Start } from '../../src/storage/start-files.ts';
-import { HttpDoor } from '../clients/http-door.ts';
-import { type Door, urlOf } from '../clients/people.ts';
+import { HttpApi } from '../clients/http-api.ts';
+import { type NodeApi, urlOf } from '../clients/people.ts';
 import { cancellable } from '../clients/surroundings.ts';
 import { checkOneValueEach } from '../invariants/gossip.ts';
 import type { Observer } from '../invariants/observer.ts';
@@ -61,7 +61,7 @@ export const foundingOf = ({ founders, regions }: Plan, ids: readonly NodeId[]):
   configurationOf(ids.slice(0, founders), regions === undefined ? [] : ids.slice(founders));
 
 /** Returns a node's settings. With `mixed`, nodes differ in how much they keep and send. */
-export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number, hasGuests = false): NodeSettings {
+export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number, hasUserClients = false): NodeSettings {
   const { release = newestVersion, stateVersion = release, limits = {}, work = { jobUs: 0, byteUs: 0, commandUs: 0 } } = plan;
   const { snapshotBytes, appendBytes, auditMs = Infinity, mixed, reads, clients } = plan;
   const sizes = mixed
@@ -77,11 +77,11 @@ export function settingsOf(plan: Plan, ids: readonly NodeId[], index: number, ha
     release,
     // A test may skip days, which the timers of its clients don't notice. So they would not renew their sessions.
     // A user's test moves the clocks to let timeouts pass.
-    countPauses: hasGuests,
-    limits: hasGuests ? { sessionTtlMs: Infinity, ...limits } : limits,
+    countPauses: hasUserClients,
+    limits: hasUserClients ? { sessionTtlMs: Infinity, ...limits } : limits,
     work,
     // Files need the usual room, and a user's handlers may attach some.
-    history: hasGuests || clients.areChatty ? usualHistoryLimits : historyLimitsOf(index),
+    history: hasUserClients || clients.areChatty ? usualHistoryLimits : historyLimitsOf(index),
     hasAutopilot: plan.autopilot !== undefined,
     hasVotes: clients.deciders > 0,
     isUnwatched: plan.watch === 'off',
@@ -206,7 +206,7 @@ export class NodeProcess {
   readonly node: Assembly;
   readonly connections: VirtualConnections;
   /** The interface for clients. */
-  readonly door: Door;
+  readonly api: NodeApi;
   readonly clock: Clock;
   readonly lastBoot: number;
   /** Only a fault fills its disk, and nothing its memory. */
@@ -236,8 +236,8 @@ export class NodeProcess {
     const { limits, stateVersion } = settings;
     observer?.starting(id, stored);
     // The checks of single parts know only the parts of this build.
-    const inspector = build === ownBuild ? observer : undefined;
-    const checked = inspector?.partFacts && checkedParts(inspector.partFacts);
+    const ownObserver = build === ownBuild ? observer : undefined;
+    const checked = ownObserver?.partFacts && checkedParts(ownObserver.partFacts);
     const state = stored.snapshot === undefined ? new build.ClusterState(limits, stateVersion) : build.restoreState(chunks, limits);
     const node = new build.Assembly(
       optionsOf(parts),
@@ -270,8 +270,8 @@ export class NodeProcess {
     this.node = node;
     refuseLaterCalls(node.service);
     checked?.watch(node.replica);
-    this.door = { service: node.service, timers, http: new HttpDoor(node.service) };
-    inspector?.assembled(node.replica, clock);
+    this.api = { service: node.service, timers, http: new HttpApi(node.service) };
+    ownObserver?.assembled(node.replica, clock);
     observer?.started(id, node.replica);
     observer?.watchRenewals(node.replica.requests);
     this.connections = new VirtualConnections({

@@ -13,7 +13,7 @@ export const minVoters = 3;
  */
 export class OlderCopy {
   readonly #witnesses: ReadonlySet<NodeProcess>;
-  #isForsaken = false;
+  #isDiscarded = false;
 
   /** @param witnesses the processes that heard the node until it ended. */
   constructor(witnesses: readonly NodeProcess[]) {
@@ -28,18 +28,18 @@ export class OlderCopy {
   }
 
   /** Called when a process that has noticed the copy has prepared the next start. */
-  onForsaken(own: NodeProcess | undefined): void {
-    this.#isForsaken = [own, ...this.#witnesses].every((each) => (each?.node.replica.raft.configuration.voters.length ?? 0) >= minVoters);
+  onDiscarded(own: NodeProcess | undefined): void {
+    this.#isDiscarded = [own, ...this.#witnesses].every((each) => (each?.node.replica.raft.configuration.voters.length ?? 0) >= minVoters);
   }
 
   /** Called when a process begins with the copy's store. */
   onKept(id: string): void {
-    hold(!this.#isForsaken, 'older-copy-is-noticed', () => `${id} has noticed an older copy, and starts with its store again`);
+    hold(!this.#isDiscarded, 'older-copy-is-noticed', () => `${id} has noticed an older copy, and starts with its store again`);
   }
 
   /** Called when the first frames of a connection have arrived. */
-  onGreeted({ node, door }: NodeProcess): void {
-    door.timers.defer(() =>
+  onGreeted({ node, api }: NodeProcess): void {
+    api.timers.defer(() =>
       hold(node.startCount.isOlderCopy, 'older-copy-is-noticed', () => `${node.replica.id} goes on from an older copy of its files`),
     );
   }

@@ -3,8 +3,8 @@ import type { World } from './world.ts';
 
 /** Asks the leader, if there is one, to write a layout with these leaders. */
 export function prefer(world: World, leaders: readonly string[]): undefined {
-  const { replica, door } = world.machine(world.leader ?? 0);
-  const layout = replica && door && layoutOf(replica.state, door.service.genesis());
+  const { replica, api } = world.machine(world.leader ?? 0);
+  const layout = replica && api && layoutOf(replica.state, api.service.genesis());
   // A node's service refuses the command until the upgrade is finished.
   if (layout !== undefined && (replica?.state.version ?? 0) >= 5)
     replica?.requests.submit({ op: 'PutLayout', layout: { ...layout, leaders }, ifVersion: undefined }, undefined, undefined, () => {});

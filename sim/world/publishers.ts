@@ -6,7 +6,7 @@ import { registrationOf } from '../balance/bare-leader.ts';
 import { ValueChecks } from '../invariants/values.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { Machine } from './machine.ts';
-import { Reporters } from './reporters.ts';
+import { HeartbeatAgents } from './heartbeat-agents.ts';
 import { streams } from './streams.ts';
 import type { World } from './world.ts';
 
@@ -19,7 +19,7 @@ const clockErrorsMs = [-600_000, 600_000];
 
 /**
  * Agents that publish and remove values at any node, also on both sides of a split, and at times register again. As
- * many `Reporters` run beside them.
+ * many `HeartbeatAgents` run beside them.
  */
 export class Publishers {
   readonly #world: World;
@@ -27,7 +27,7 @@ export class Publishers {
   readonly #agents: readonly AgentId[];
   readonly #checks = new ValueChecks();
   readonly #hasTrueClocks: boolean;
-  readonly #reporters: Reporters;
+  readonly #heartbeatAgents: HeartbeatAgents;
   #written = 0;
   #isDraining = false;
 
@@ -36,14 +36,14 @@ export class Publishers {
     this.#random = world.stream(streams.publishers);
     this.#agents = Array.from({ length: count }, (_, number) => agentId(`publisher-${number}`));
     this.#hasTrueClocks = steps.every(({ action }) => action.kind !== 'clock');
-    this.#reporters = new Reporters(world, count, steps);
+    this.#heartbeatAgents = new HeartbeatAgents(world, count, steps);
     for (const agent of this.#agents) this.#actLater(agent);
     this.#lookLater();
   }
 
   drain(): void {
     this.#isDraining = true;
-    this.#reporters.drain();
+    this.#heartbeatAgents.drain();
   }
 
   /** After the heal all nodes show the merged values. Once the agents have left, no node keeps any. */
@@ -57,7 +57,7 @@ export class Publishers {
         machine.jumpClock(-errorMs);
       }
     if (this.#hasTrueClocks) for (const agent of this.#agents) this.#checks.merged(agent, this.#services);
-    for (const agent of [...this.#agents, ...this.#reporters.agents]) {
+    for (const agent of [...this.#agents, ...this.#heartbeatAgents.agents]) {
       world.machines
         .find(({ replica }) => replica?.raft.role === 'leader')
         ?.replica?.requests.submit({ op: 'DeregisterAgent', agent }, undefined, undefined, () => {});
@@ -67,7 +67,7 @@ export class Publishers {
   }
 
   get #services(): readonly NodeService[] {
-    return membersOf(this.#world).flatMap(({ door }) => door?.service ?? []);
+    return membersOf(this.#world).flatMap(({ api }) => api?.service ?? []);
   }
 
   #lookLater(): void {
@@ -81,10 +81,10 @@ export class Publishers {
   #actLater(agent: AgentId): void {
     this.#world.queue.after(1000 + this.#random.below(600_000), () => {
       if (this.#isDraining) return;
-      const { door, replica, isPaused } = this.#world.machine(this.#random.below(this.#world.size));
-      if (door !== undefined && !isPaused && !this.#world.load.isSilent) {
-        const generation = door.service.agent(agent)?.agent.generation;
-        if (generation !== undefined && this.#random.below(40) > 0) this.#publish(door.service, agent, generation);
+      const { api, replica, isPaused } = this.#world.machine(this.#random.below(this.#world.size));
+      if (api !== undefined && !isPaused && !this.#world.load.isSilent) {
+        const generation = api.service.agent(agent)?.agent.generation;
+        if (generation !== undefined && this.#random.below(40) > 0) this.#publish(api.service, agent, generation);
         else replica?.requests.submit({ ...registrationOf(agent), ttlMs: 300_000 }, undefined, undefined, () => {});
       }
       for (const service of this.#services) this.#checks.shown(service.agent(agent));

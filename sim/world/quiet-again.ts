@@ -25,7 +25,7 @@ export function becomeQuiet(world: World): void {
   let left = ['there is no leader'];
   for (let spentMs = lookMs; left.length > 0 && spentMs <= patienceMs; spentMs += lookMs) {
     // Agents vanish, as in a fault.
-    world.trouble(0);
+    world.noteFault(0);
     world.runUntil(fromUs + 1000 * spentMs);
     const leader = leaderOf(world);
     if (leader === undefined) continue;

@@ -38,7 +38,7 @@ export function beginInstall(world: World, machine: Machine, release: number, fo
 export function upgradeStragglers(world: World): void {
   for (const machine of world.machines) {
     if (machine.process?.isOutdated !== true && (machine.replica?.state.version ?? 0) <= machine.release) continue;
-    world.trouble(0);
+    world.noteFault(0);
     install(world, machine, newestVersion);
     machine.start();
   }

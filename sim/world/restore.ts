@@ -40,7 +40,7 @@ export function restoreLater(world: World, machine: Machine, agoMs: number, forM
       counts.abandoned.push('restore');
       return;
     }
-    world.trouble(forMs);
+    world.noteFault(forMs);
     machine.crash();
     counts.restores++;
     world.trace.event('restore', machine.index, agoMs);
@@ -63,7 +63,7 @@ function copyOf(machine: Machine): (() => void) | undefined {
 function watch(world: World, machine: Machine, copy: OlderCopy, looks: number): void {
   if (machine.olderCopy !== copy) return;
   if (looks > 0) return world.queue.after(lookUs, () => watch(world, machine, copy, looks - Number(machine.isUp)));
-  world.trouble(0);
+  world.noteFault(0);
   machine.damage('lose');
   machine.olderCopy = undefined;
   machine.start();

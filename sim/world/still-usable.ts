@@ -96,7 +96,7 @@ function finishTask(world: World): void {
 
 /** Gives the newest release to the nodes of a healed cluster that lack it, and finishes the upgrade. */
 export function upgradeAll(world: World): void {
-  world.trouble(0);
+  world.noteFault(0);
   for (const machine of world.machines) {
     if (machine.release < newestVersion) install(world, machine, newestVersion);
     machine.start();

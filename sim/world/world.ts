@@ -4,10 +4,10 @@ import { SeededRandom } from '../../src/core/random.ts';
 import type { Guard } from '../../src/replica/guarded/guard.ts';
 import type { Liar } from '../attacks/liar.ts';
 import { StepsHold } from '../invariants/steps/all.ts';
-import { Attackers, type Manner } from './attackers.ts';
+import { Attackers, type AttackKind } from './attackers.ts';
 import type { Build } from './build.ts';
 import { clientPortsOf } from './client-ports.ts';
-import { Cues } from './cues.ts';
+import { Triggers } from './triggers.ts';
 import { openGuard } from './open-guard.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { ClientHistory } from '../clients/client-history.ts';
@@ -24,7 +24,7 @@ import { readInvariants } from '../invariants/reads.ts';
 import { ReleaseFacts } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
 import { sessionChecksOf, SessionsEnd } from '../invariants/sessions.ts';
-import type { TreatmentPorts } from '../invariants/treatment.ts';
+import type { ServiceQualityPorts } from '../invariants/service-quality.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
 import { noFaults } from './fault-counts.ts';
 import { Load } from './load.ts';
@@ -36,15 +36,15 @@ import { People } from '../clients/people.ts';
 import { Rivals } from '../clients/rivals/rivals.ts';
 import { VirtualNetwork } from './network.ts';
 import { Operator } from './operator.ts';
-import { Pilot } from './pilot.ts';
+import { AutopilotChecker } from './autopilot-checker.ts';
 import { planInvariants } from './plan-invariants.ts';
-import { calmDisk, type Chore, isBetrayed, isUsual, type Plan } from '../plan/plan.ts';
+import { calmDisk, type AdminAction, isBetrayed, isUsual, type Plan } from '../plan/plan.ts';
 import { linksBetween } from '../plan/regions.ts';
 import { LevelDisk } from '../storage/level-disk.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
 import { streams } from './streams.ts';
 import { TlaTrace } from './tla-trace.ts';
-import { Troubles } from './troubles.ts';
+import { FaultWindow } from './fault-window.ts';
 import { type Listeners, Trace } from '../trace.ts';
 import { Workload } from '../clients/workload.ts';
 
@@ -68,7 +68,7 @@ export interface WorldOptions extends Listeners {
   /** Adds an invariant that every run breaks. */
   readonly canary?: boolean | undefined;
   /** True if the clients are a user's. They may repeat values, fall silent without a fault, and set all clocks. */
-  readonly hasGuests?: boolean;
+  readonly hasUserClients?: boolean;
 }
 
 /** A cluster of machines over a virtual clock and network, with its clients and faults. The seed decides all events. */
@@ -81,16 +81,16 @@ export class World implements MachineWorld {
   readonly history: ClientHistory;
   readonly observer: Observer;
   readonly attackers: Attackers;
-  readonly cues = new Cues();
+  readonly triggers = new Triggers();
   readonly trace: Trace;
   readonly workload: Workload;
   readonly load: Load;
   /** Takes part only in a world with tenants. */
   readonly work = new WorkIsInOrder();
-  /** Takes part only in a world with guests or stepping people. */
+  /** Takes part only in a world with a user's clients or stepping people. */
   readonly steps = new StepsHold();
   /** Undefined in a world in which autopilot only advises. */
-  readonly pilot: Pilot | undefined;
+  readonly autopilotChecker: AutopilotChecker | undefined;
   /** Undefined in a world without users of the client library. */
   readonly people: People | Rivals | undefined;
   /** Take turns in getting new wanted voters, and work side by side. */
@@ -101,8 +101,8 @@ export class World implements MachineWorld {
   /** Node numbers. */
   readonly indices: readonly number[];
   isHealed = false;
-  onChore: ((chore: Chore, nodes: readonly number[], forMs: number) => void) | undefined;
-  readonly #troubles = new Troubles();
+  onAdminAction: ((adminAction: AdminAction, nodes: readonly number[], forMs: number) => void) | undefined;
+  readonly #faultWindow = new FaultWindow();
   /** Nodes that currently accept entries without a valid certificate. */
   readonly lying = new Set<NodeId>();
   /** Nodes that ever lied: their logs may hold entries that no honest node accepts. */
@@ -154,38 +154,38 @@ export class World implements MachineWorld {
         (id) => this.replica(ids.indexOf(id))?.state,
       );
     this.history = new ClientHistory(() => this.queue.nowUs, retention?.purgedUs);
-    const { plan, hasGuests, canary, onTla, invariants = [] } = options;
-    this.pilot = plan.autopilot && new Pilot(this, plan);
+    const { plan, hasUserClients, canary, onTla, invariants = [] } = options;
+    this.autopilotChecker = plan.autopilot && new AutopilotChecker(this, plan);
     const sessionChecks = sessionChecksOf(() => this.queue.nowUs, plan);
-    const ports = this.#treatmentPorts();
+    const ports = this.#serviceQualityPorts();
     const copies = new OneCopy(plan, ports);
     const reads = readInvariants(plan, ports.nowUs, (id) => this.observer.attackers.has(id));
     const more = [
       ...((plan.clients.sessions ?? 0) > 0 ? [...sessionChecks, new SessionsEnd(sessionChecks[0], ports)] : []),
       ...(plan.clients.areLocking === true ? [new LocksGoInOrder()] : []),
-      ...[retention, this.pilot, ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
+      ...[retention, this.autopilotChecker, ...leaseInvariants(ports.nowUs)].filter((each) => each !== undefined),
       this.history,
       copies,
       ...planInvariants(this, options, ids, ports),
       ...reads,
       ...invariants,
-      this.cues,
+      this.triggers,
       ...(canary === true ? [new Canary()] : []),
       ...(onTla === undefined ? [] : [new TlaTrace(() => this.queue.nowUs, onTla)]),
     ];
-    this.observer = new Observer(ids, foundingOf(plan, ids), more, hasGuests, plan.timeouts?.heartbeatMs);
-    if (hasGuests !== true) this.observer.checkParts(reads[0], ports.nowUs);
-    if (isBetrayed(plan)) this.observer.keepOnly([...invariants, this.cues]);
+    this.observer = new Observer(ids, foundingOf(plan, ids), more, hasUserClients, plan.timeouts?.heartbeatMs);
+    if (hasUserClients !== true) this.observer.checkParts(reads[0], ports.nowUs);
+    if (isBetrayed(plan)) this.observer.keepOnly([...invariants, this.triggers]);
     this.machines = this.#makeMachines(ids);
     const anyReplica = (): Replica | undefined => this.machines[this.#operatorRandom.below(nodes)]?.replica;
     const operator = (purpose: number): Operator => new Operator({ queue: this.queue, random: this.stream(purpose), anyReplica });
     this.#operators = [operator(streams.operator), operator(streams.secondOperator)];
-    if (plan.clients.people + (plan.clients.rivals ?? 0) > 0) this.people = this.#invitePeople();
+    if (plan.clients.people + (plan.clients.rivals ?? 0) > 0) this.people = this.#makePeople();
     this.load = new Load(this, plan);
     this.workload = new Workload(clientPortsOf(this, copies), this.stream(streams.tenants), this.stream(streams.sessions), sessionChecks);
   }
 
-  #treatmentPorts(): TreatmentPorts {
+  #serviceQualityPorts(): ServiceQualityPorts {
     return {
       nowUs: () => this.queue.nowUs,
       madeUs: (ts) => Math.min(this.queue.nowUs, (ts - startUnixMs) * 1000),
@@ -197,18 +197,18 @@ export class World implements MachineWorld {
     };
   }
 
-  #invitePeople(): People | Rivals {
+  #makePeople(): People | Rivals {
     assertMicrotasksRun();
     const { nodes, steps, clients } = this.#options.plan;
     return new (clients.people > 0 ? People : Rivals)({
       queue: this.queue,
       random: this.stream(streams.people),
       nodes,
-      doorOf: (node) => (this.machine(node).isRewritten ? undefined : this.machine(node).door),
+      apiOf: (node) => (this.machine(node).isRewritten ? undefined : this.machine(node).api),
       observer: this.observer,
       steps: this.steps,
       isCalm: this.isCalm,
-      trouble: steps.length === 0 ? undefined : (forMs) => this.trouble(forMs),
+      noteFault: steps.length === 0 ? undefined : (forMs) => this.noteFault(forMs),
     });
   }
 
@@ -231,7 +231,7 @@ export class World implements MachineWorld {
           {
             index,
             id,
-            settings: settingsOf(plan, ids, index, this.#options.hasGuests),
+            settings: settingsOf(plan, ids, index, this.#options.hasUserClients),
             earlier,
             disk: plan.storage === 'level' ? new LevelDisk(id, crashRandom) : new MemoryDisk(crashRandom),
             random: this.stream(streams.nodes + index),
@@ -327,7 +327,7 @@ export class World implements MachineWorld {
   /** Starts all nodes. */
   start(): void {
     for (const machine of this.machines) machine.start();
-    this.pilot?.start();
+    this.autopilotChecker?.start();
   }
 
   /** Runs events up to this virtual time, and checks the invariants after each. */
@@ -339,27 +339,27 @@ export class World implements MachineWorld {
   step(untilUs: number): boolean {
     if (!this.queue.step(untilUs)) return false;
     // Only administrators and users of the client library wait for promises.
-    if (this.onChore !== undefined || this.people !== undefined || this.neighbours.length > 0) runMicrotasks();
+    if (this.onAdminAction !== undefined || this.people !== undefined || this.neighbours.length > 0) runMicrotasks();
     this.#check();
     for (const world of this.neighbours) world.#check();
     return true;
   }
 
   /** Records that a fault begins and lasts this long. */
-  trouble(forMs: number): void {
-    this.#troubles.begin(this.queue.nowUs, forMs);
+  noteFault(forMs: number): void {
+    this.#faultWindow.begin(this.queue.nowUs, forMs);
   }
 
   /** When the faults so far have no effect any more. */
   get calmFromUs(): number {
-    return Math.max(this.queue.nowUs, this.#troubles.overUs);
+    return Math.max(this.queue.nowUs, this.#faultWindow.overUs);
   }
 
   /** True if no fault has had an effect since then. */
   #isCalmSince(sinceUs: number): boolean {
     const { lossChance, tailChance } = this.network.faults;
-    if (this.#options.hasGuests === true || !isUsual(this.#options.plan)) return false;
-    return this.attackers.isIdle && lossChance === 0 && tailChance === 0 && this.#troubles.areOverAt(sinceUs);
+    if (this.#options.hasUserClients === true || !isUsual(this.#options.plan)) return false;
+    return this.attackers.isIdle && lossChance === 0 && tailChance === 0 && this.#faultWindow.areOverAt(sinceUs);
   }
 
   // Operators, lies and links.
@@ -387,16 +387,16 @@ export class World implements MachineWorld {
     else for (const set of [this.lying, this.#liars]) set.add(id);
   }
 
-  beginAttack(index: number, manner: Manner = 'attack'): void {
-    this.trace.event(manner, index);
+  beginAttack(index: number, attackKind: AttackKind = 'attack'): void {
+    this.trace.event(attackKind, index);
     this.observer.attackers.add(this.machine(index).id);
-    this.attackers.begin(index, manner);
+    this.attackers.begin(index, attackKind);
   }
 
   endAttacks(): void {
     if (this.attackers.isIdle) return;
     this.attackers.endAll();
-    this.trouble(0);
+    this.noteFault(0);
   }
 
   /** Sends all others the frames that a dishonest node makes. */
@@ -427,7 +427,7 @@ export class World implements MachineWorld {
   /** Ends all faults for these nodes and restarts them. The others are cut off. */
   heal(core: readonly number[]): void {
     this.isHealed = true;
-    this.#troubles.heal(this.queue.nowUs, core.length === this.size);
+    this.#faultWindow.heal(this.queue.nowUs, core.length === this.size);
     this.lying.clear();
     this.onElected = undefined;
     for (const operator of this.#operators) operator.want([]);
@@ -509,7 +509,7 @@ export class World implements MachineWorld {
     if (!this.observer.afterTurn(id)) return;
     this.trace.event('leader', index, replica.raft.term);
     // Without an honest majority, nothing has replaced what a liar has in its log. It sends that again.
-    if (this.#liars.has(id) && !this.canGoOn(this.indices)) this.trouble(0);
+    if (this.#liars.has(id) && !this.canGoOn(this.indices)) this.noteFault(0);
     this.onElected?.(index);
   }
 }

@@ -11,7 +11,7 @@ import { submission } from '../support/state/log.ts';
 describe('api: the advice to read with consistency=local', () => {
   it('is given to reads, and not to writes or the reads that they need', async () => {
     const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.start();
     world.runUntil(3e6);
     world.network.send = () => {};

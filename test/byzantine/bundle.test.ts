@@ -3,7 +3,7 @@ import { Engine } from '../../src/byzantine/engine.ts';
 import type { Motion } from '../../src/byzantine/ballots/ballot.ts';
 import type { Witness } from '../../src/byzantine/ballots/witness.ts';
 import { expired } from '../../src/byzantine/ballots/witness.ts';
-import { proposalNumber } from '../../sim/votes/seals.ts';
+import { proposalNumber } from '../../sim/votes/light-notary.ts';
 import { Signing } from '../support/votes/byzantine.ts';
 
 /** Five members, so that one may lie and four are a quorum; two items, four ballots for an option. */

@@ -6,7 +6,7 @@ import type { Memory, EngineReady } from '../../src/byzantine/ready.ts';
 import { emptyMemory } from '../../src/byzantine/ready.ts';
 import type { Statement } from '../../src/byzantine/agreement/statement.ts';
 import { expired, type Witness } from '../../src/byzantine/ballots/witness.ts';
-import { proposalNumber } from '../../sim/votes/seals.ts';
+import { proposalNumber } from '../../sim/votes/light-notary.ts';
 import { motion, Signing, statement, vote, x, y } from '../support/votes/byzantine.ts';
 
 const sign = new Signing();

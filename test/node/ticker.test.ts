@@ -122,7 +122,7 @@ describe("node: a node's timer", () => {
 describe('node: dozing nodes in a simulated cluster @slow', () => {
   function calmWorld(nodes: number): World {
     const world = new World({ seed: 3, plan: { ...calmPlan, nodes, founders: nodes } });
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.start();
     world.runUntil(6_000_000);
     return world;

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect } from 'chai';
 import { parsePlan } from '../../sim/plan/plan-text.ts';
-import { schedule } from '../../sim/world/steps.ts';
+import { schedule } from '../../sim/world/faults.ts';
 import { World } from '../../sim/world/world.ts';
 import { defined } from '../../src/core/assert.ts';
 

@@ -22,7 +22,7 @@ describe('replica: a disk that hangs', () => {
     write(leader, 'before');
     world.runUntil(4 * second);
 
-    world.trouble(60_000);
+    world.noteFault(60_000);
     world.machine(leader).slowDisk(60_000);
     write(leader, 'during');
     world.runUntil(7 * second);
@@ -44,7 +44,7 @@ describe('replica: a disk that hangs', () => {
     const requests = world.replica(0)?.requests;
     requests?.submit({ ...put, value: 'opens the session' }, undefined, undefined, () => {});
     world.runUntil(4 * second);
-    world.trouble(60_000);
+    world.noteFault(60_000);
     world.machine(0).slowDisk(60_000);
     requests?.submit({ ...put, value: 'hangs' }, undefined, undefined, () => {});
     world.runUntil(5 * second);

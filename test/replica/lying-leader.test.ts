@@ -16,7 +16,7 @@ class DeceivedCluster extends SimCluster {
     const { world, leader } = this;
     this.deceived = (leader + 1) % 4;
     world.observer.rewritten(world.machine(this.deceived).id);
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     const { network } = world;
     const send = network.send.bind(network);
     network.send = (from, to, frame) => send(from, to, from === leader && to === this.deceived ? falsified(frame) : frame);

@@ -14,7 +14,7 @@ describe('replica: a revoked token', () => {
         pass(1);
       };
       const unnarrowed = { agents: undefined, swarm: undefined, keys: undefined, ttlMs: undefined };
-      world.trouble(Infinity);
+      world.noteFault(Infinity);
       world.start();
       pass(3);
       write({ op: 'CreateToken', token: 'leaked', hash: 'a'.repeat(64), scopes: ['admin'], ...unnarrowed });

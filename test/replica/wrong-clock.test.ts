@@ -12,7 +12,7 @@ function cluster() {
   const replica = (node: number) => world.replica(node) ?? expect.fail('the node runs');
   world.start();
   pass(3000);
-  world.trouble(Infinity);
+  world.noteFault(Infinity);
   const leader = world.leader ?? expect.fail('there is a leader');
   return { world, pass, replica, leader, follower: (leader + 1) % 3 };
 }
@@ -42,6 +42,6 @@ describe('replica: one wrong clock among three @slow', () => {
         pass(8000);
 
         for (const node of [0, 1, 2])
-          expect(world.machine(node).door?.service.logTs()).to.be.closeTo(startUnixMs + world.queue.nowUs / 1000, 5100);
+          expect(world.machine(node).api?.service.logTs()).to.be.closeTo(startUnixMs + world.queue.nowUs / 1000, 5100);
       });
 });

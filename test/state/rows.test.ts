@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { registrationOf } from '../../sim/balance/bare-leader.ts';
-import { Bench } from '../../sim/drill/bench.ts';
+import { StateDriver } from '../../sim/drill/state-driver.ts';
 import { rowsLike } from '../../sim/drill/rows.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
@@ -64,18 +64,27 @@ describe('state: the rows of a batch', () => {
   });
 
   it('come back without the wait in which they were cancelled', () => {
-    const bench = new Bench(new SeededRandom(1), { maxTerminal: 1 });
-    const [{ state, kept }, task, agent] = [bench, taskId('b-1'), agentId('a1')];
-    bench.send({ ...registrationOf(agent), capabilities: [stepsCapability] });
+    const driver = new StateDriver(new SeededRandom(1), { maxTerminal: 1 });
+    const [{ state, kept }, task, agent] = [driver, taskId('b-1'), agentId('a1')];
+    driver.send({ ...registrationOf(agent), capabilities: [stepsCapability] });
     const take = { op: 'TakeTask', task, agent, generation: state.index } as const;
-    for (const command of [rows(0, 2), take]) bench.send(command);
-    bench.send({ op: 'WaitTask', task, fence: fenceOf(state.index, 0), name: 'nap', kind: 'sleep', names: [], ms: 1000, usage: undefined });
-    for (const id of ['b-1', 'b-2']) bench.send(cancel(id));
+    for (const command of [rows(0, 2), take]) driver.send(command);
+    driver.send({
+      op: 'WaitTask',
+      task,
+      fence: fenceOf(state.index, 0),
+      name: 'nap',
+      kind: 'sleep',
+      names: [],
+      ms: 1000,
+      usage: undefined,
+    });
+    for (const id of ['b-1', 'b-2']) driver.send(cancel(id));
     const ended = kept.flatMap((record) => (record.kind === 'end' && record.id === task ? record.task : []));
 
     const revivals = ended.map((each) => revivalOf(each, 'cancelled'));
-    bench.send({ op: 'ReviveRows', batch: taskId('b'), revivals: 0, rows: revivals, progress: ended.map(progressOfRow) });
-    bench.send(take);
+    driver.send({ op: 'ReviveRows', batch: taskId('b'), revivals: 0, rows: revivals, progress: ended.map(progressOfRow) });
+    driver.send(take);
 
     expect(state.tasks.get(task)?.state).to.equal('assigned');
   });

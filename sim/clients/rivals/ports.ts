@@ -21,7 +21,11 @@ export interface RivalPorts {
 export const usual = { requires: ['rivals'], maxAttempts: 100, leaseMs: 2000, backoff: { baseMs: 100, factor: 2, maxMs: 1000 } };
 
 /** Repeats a call until it succeeds, or fails with one of these codes. */
-export async function insist<T>({ pause }: RivalPorts, call: () => Promise<T>, ...final: FailureCode[]): Promise<T | FailureCode> {
+export async function retryUntilAnswered<T>(
+  { pause }: RivalPorts,
+  call: () => Promise<T>,
+  ...final: FailureCode[]
+): Promise<T | FailureCode> {
   for (;;) {
     const answer = await call().catch(refusalOf);
     if (!(answer instanceof QuorateError)) return answer;

@@ -10,15 +10,15 @@ import type { Replica } from '../../../src/replica/replica.ts';
 import { hold, refusalOf } from '../../violation.ts';
 import { cancellable } from '../surroundings.ts';
 import type { Watcher } from '../watcher.ts';
-import { insist, type RivalPorts } from './ports.ts';
+import { retryUntilAnswered, type RivalPorts } from './ports.ts';
 
 const prefix = 'watched/';
 const keys = 10;
 /** A listing takes several pages, and so do the changes of a few transactions. */
 export const smallPages: WatchPageLimits = { text: 200, listedKeys: 3 };
 
-const troubles = ['slow', 'frozen', 'cut off'] as const;
-type Trouble = (typeof troubles)[number];
+const faults = ['slow', 'frozen', 'cut off'] as const;
+type WatcherFault = (typeof faults)[number];
 
 /** Makes a client whose surroundings `wrap` has changed. */
 type ClientWith = (wrap: (surroundings: Surroundings) => Surroundings) => QuorateClient;
@@ -33,8 +33,8 @@ export class PrefixWatchers {
   constructor(ports: RivalPorts, clientWith: ClientWith) {
     this.#ports = ports;
     this.#writer = ports.client();
-    this.watchers = troubles.flatMap((trouble) =>
-      (['changes', 'whole'] as const).map((form) => new PrefixWatcher(ports, clientWith, trouble, form)),
+    this.watchers = faults.flatMap((fault) =>
+      (['changes', 'whole'] as const).map((form) => new PrefixWatcher(ports, clientWith, fault, form)),
     );
   }
 
@@ -53,7 +53,7 @@ export class PrefixWatchers {
 }
 
 /**
- * One watcher with one kind of trouble. The library shows no marks, so it reads them from the answers that pass by.
+ * One watcher with one kind of fault. The library shows no marks, so it reads them from the answers that pass by.
  *
  * - `marks-match-log`: each whole item, and the view when the library asks on from a mark, equals the log at that mark.
  * - `changes-come-in-order`: versions never fall, no change comes twice, and only a key that was shown is deleted.
@@ -63,17 +63,17 @@ class PrefixWatcher implements Watcher {
   heard: LogIndex = 0;
   readonly #ports: RivalPorts;
   readonly #client: QuorateClient;
-  readonly #trouble: Trouble;
+  readonly #fault: WatcherFault;
   readonly #form: 'changes' | 'whole';
   #view = new Map<string, KeyRecord>();
   /** The last answer that has reached the library. */
   #answer: { readonly cursor: string; readonly mark?: LogIndex | undefined } | undefined;
-  #troubledUntilMs = 0;
+  #faultyUntilMs = 0;
 
-  constructor(ports: RivalPorts, clientWith: ClientWith, trouble: Trouble, form: 'changes' | 'whole') {
-    this.subject = `a prefix (${form}, ${trouble})`;
+  constructor(ports: RivalPorts, clientWith: ClientWith, fault: WatcherFault, form: 'changes' | 'whole') {
+    this.subject = `a prefix (${form}, ${fault})`;
     this.#ports = ports;
-    this.#trouble = trouble;
+    this.#fault = fault;
     this.#form = form;
     this.#client = clientWith((real) => ({
       ...real,
@@ -85,17 +85,17 @@ class PrefixWatcher implements Watcher {
   readonly newestAt = ({ state }: Replica): LogIndex =>
     Math.max(0, ...state.keys.list(prefix, undefined, keys).map(({ version }) => version));
 
-  /** Begins a trouble, and returns at its end. One in four is longer than a watch takes to turn stale. */
+  /** Begins a fault, and returns at its end. One in four is longer than a watch takes to turn stale. */
   async disturb(): Promise<void> {
     const { below, now, pause } = this.#ports;
     const ms = below(4) === 0 ? 10_000 + below(3000) : below(1500);
-    this.#troubledUntilMs = now() + ms;
+    this.#faultyUntilMs = now() + ms;
     await pause(ms);
   }
 
   async watch(): Promise<void> {
     // The greeting says that there are no cells. Simulated nodes have no route for their status.
-    await insist(this.#ports, () => this.#client.kv.get(prefix));
+    await retryUntilAnswered(this.#ports, () => this.#client.kv.get(prefix));
     await (this.#form === 'whole' ? this.#watchWhole() : this.#watchChanges());
   }
 
@@ -141,11 +141,11 @@ class PrefixWatcher implements Watcher {
     this.#ports.spawn(Promise.resolve().then(() => this.#ports.observer.marked({ prefix, index, view })));
   }
 
-  #has(trouble: Trouble): boolean {
-    return this.#trouble === trouble && this.#ports.now() < this.#troubledUntilMs;
+  #has(fault: WatcherFault): boolean {
+    return this.#fault === fault && this.#ports.now() < this.#faultyUntilMs;
   }
 
-  async #outlast(trouble: Trouble): Promise<void> {
-    if (this.#has(trouble)) await this.#ports.pause(Math.ceil(this.#troubledUntilMs - this.#ports.now()));
+  async #outlast(fault: WatcherFault): Promise<void> {
+    if (this.#has(fault)) await this.#ports.pause(Math.ceil(this.#faultyUntilMs - this.#ports.now()));
   }
 }

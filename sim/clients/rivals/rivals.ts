@@ -11,19 +11,19 @@ import { isTerminal } from '../../../src/tasks/task.ts';
 import { doKeysExpire } from '../../invariants/idempotency.ts';
 import type { Plan } from '../../plan/plan.ts';
 import { refusalOf } from '../../violation.ts';
-import { HttpDoor } from '../http-door.ts';
-import { Lines, type LinesParts } from '../lines.ts';
+import { HttpApi } from '../http-api.ts';
+import { ClientNetwork, type ClientNetworkParts } from '../client-network.ts';
 import { onWithdrawal, type PeopleParts, urlOf } from '../people.ts';
 import { type Computer, surroundingsOf } from '../surroundings.ts';
 import { Uplink } from '../uplink.ts';
 import type { Watcher } from '../watcher.ts';
-import { Batches } from './batches.ts';
-import { Contests } from './contests.ts';
-import { Onlooker } from './onlooker.ts';
-import { insist, type RivalPorts } from './ports.ts';
+import { BulkSubmitters } from './bulk-submitters.ts';
+import { ConflictingCalls } from './conflicting-calls.ts';
+import { TaskWatcher } from './task-watcher.ts';
+import { retryUntilAnswered, type RivalPorts } from './ports.ts';
 import { PrefixWatchers, smallPages } from './prefix-watchers.ts';
-import { Races } from './races.ts';
-import { Scripts } from './scripts.ts';
+import { ReadsAfterWrites } from './reads-after-writes.ts';
+import { HttpUsers } from './http-users.ts';
 import { SlowReader } from './slow-reader.ts';
 
 /**
@@ -34,9 +34,9 @@ export class Rivals {
   readonly watchers: Watcher[] = [];
   readonly #parts: PeopleParts;
   readonly #ports: RivalPorts;
-  readonly #lines: Lines;
+  readonly #network: ClientNetwork;
   readonly #reader: SlowReader;
-  readonly #readersLines: Lines;
+  readonly #readersNetwork: ClientNetwork;
   #isOpen = true;
   /** Rounds that have begun and not ended. */
   #rounds = 0;
@@ -46,7 +46,7 @@ export class Rivals {
     const { queue, random, observer } = parts;
     this.#parts = parts;
     this.#ports = {
-      client: (computer, node) => this.#client(this.#lines, computer, node),
+      client: (computer, node) => this.#client(this.#network, computer, node),
       uplink: () => new Uplink(queue),
       pause: (ms) => new Promise((resolve) => queue.after(1000 * ms, resolve)),
       now: () => queue.nowUs / 1000,
@@ -54,20 +54,20 @@ export class Rivals {
       spawn: (work) => void work.catch((error: unknown) => this.#parts.queue.fail(error)),
       observer,
     };
-    this.#lines = new Lines({ queue, random, doorOf: (node) => this.#doorOf(node) });
+    this.#network = new ClientNetwork({ queue, random, apiOf: (node) => this.#apiOf(node) });
     this.#reader = new SlowReader(this.#ports);
-    this.#readersLines = new Lines({ ...parts, rooms: this.#reader.rooms });
+    this.#readersNetwork = new ClientNetwork({ ...parts, rooms: this.#reader.rooms });
   }
 
   start({ clients: { rivals = 0, areImpatient, areWatching }, limits }: Plan): void {
-    if (areImpatient === true) this.#race(rivals);
+    if (areImpatient === true) this.#readAfterWrites(rivals);
     else this.#compete(rivals, limits);
     if (areWatching === true) this.#watchPrefix();
   }
 
   #watchPrefix(): void {
     const ports = this.#ports;
-    const programs = new PrefixWatchers(ports, (wrap) => this.#client(this.#lines, {}, undefined, wrap));
+    const programs = new PrefixWatchers(ports, (wrap) => this.#client(this.#network, {}, undefined, wrap));
     ports.spawn(this.#repeat(150, () => programs.write()));
     for (const watcher of programs.watchers) {
       this.watchers.push(watcher);
@@ -76,32 +76,32 @@ export class Rivals {
     }
   }
 
-  #race(rivals: number): void {
+  #readAfterWrites(rivals: number): void {
     const ports = this.#ports;
-    const races = new Races(ports, this.#parts.nodes);
-    const scripts = new Scripts({ ...this.#parts, ...ports, fetch: (url, init) => this.#lines.fetch(url, init) });
-    for (let rival = 0; rival < rivals; rival++) ports.spawn(this.#repeat(300, () => (ports.below(3) === 0 ? scripts : races).round()));
-    const onlooker = new Onlooker(ports, (node) => this.#parts.doorOf(node)?.service.leader !== undefined);
-    this.watchers.push(onlooker.watcher);
-    ports.spawn(onlooker.watch());
-    ports.spawn(this.#repeat(200, () => onlooker.look()));
+    const readers = new ReadsAfterWrites(ports, this.#parts.nodes);
+    const httpUsers = new HttpUsers({ ...this.#parts, ...ports, fetch: (url, init) => this.#network.fetch(url, init) });
+    for (let rival = 0; rival < rivals; rival++) ports.spawn(this.#repeat(300, () => (ports.below(3) === 0 ? httpUsers : readers).round()));
+    const taskWatcher = new TaskWatcher(ports, (node) => this.#parts.apiOf(node)?.service.leader !== undefined);
+    this.watchers.push(taskWatcher.watcher);
+    ports.spawn(taskWatcher.watch());
+    ports.spawn(this.#repeat(200, () => taskWatcher.look()));
   }
 
   #compete(rivals: number, limits: Plan['limits']): void {
     const ports = this.#ports;
-    const [batches, contests] = [new Batches(ports, !doKeysExpire(limits)), new Contests(ports)];
+    const [bulk, conflicts] = [new BulkSubmitters(ports, !doKeysExpire(limits)), new ConflictingCalls(ports)];
     const repeat = (withinMs: number, round: () => Promise<unknown>): void => ports.spawn(this.#repeat(withinMs, round));
-    for (const client of Array.from({ length: rivals }, () => ports.client())) repeat(3000, () => batches.submitAll(client));
+    for (const client of Array.from({ length: rivals }, () => ports.client())) repeat(3000, () => bulk.submitAll(client));
     const client = ports.client();
-    repeat(5000, () => batches.narrow(client));
-    repeat(3000, () => batches.submitPatiently());
-    repeat(4000, () => contests.submit());
+    repeat(5000, () => bulk.narrow(client));
+    repeat(3000, () => bulk.submitPatiently());
+    repeat(4000, () => conflicts.submit());
     repeat(3000, () => this.#reader.stall());
     // Executed again whenever the key has expired: see `KeysAreRemembered`.
     if (doKeysExpire(limits)) repeat(1000, () => client.kv.put('again', 'the same', { idempotencyKey: 'again' }).catch(refusalOf));
-    this.#reader.start((computer) => this.#client(this.#readersLines, computer));
+    this.#reader.start((computer) => this.#client(this.#readersNetwork, computer));
     this.watchers.push(...this.#reader.watchers);
-    this.#work(batches, contests);
+    this.#work(bulk, conflicts);
   }
 
   /** Begins no more rounds; the worker goes on. */
@@ -111,7 +111,7 @@ export class Rivals {
 
   /** Called when a node's process has ended. */
   onCrash(node: number): void {
-    for (const lines of [this.#lines, this.#readersLines]) lines.onCrash(node);
+    for (const network of [this.#network, this.#readersNetwork]) network.onCrash(node);
   }
 
   /** Number of rounds and tasks that have not ended. A task that no client knows of counts too. */
@@ -129,7 +129,7 @@ export class Rivals {
     }
   }
 
-  #work(batches: Batches, contests: Contests): void {
+  #work(bulk: BulkSubmitters, conflicts: ConflictingCalls): void {
     const { pause, below, spawn, observer } = this.#ports;
     const client = this.#ports.client();
     const agent = { id: agentId('rivals-worker'), capabilities: ['rivals'], concurrency: 4, ttlMs: 3000 };
@@ -141,33 +141,38 @@ export class Rivals {
     onWithdrawal(client, () => observer.cutOff(agent.id));
     worker.onTask('batched', async ({ id, payload }) => {
       // Outside the handler, because the worker would take a violation for a failed attempt.
-      this.#parts.queue.after(0, () => batches.note(String(payload), id));
+      this.#parts.queue.after(0, () => bulk.note(String(payload), id));
       await pause(below(300));
     });
     worker.onTask('contested', (task, { fence, signal }) => {
-      const contest = contests.complete(task.id, fence);
-      spawn(contest);
+      const completion = conflicts.complete(task.id, fence);
+      spawn(completion);
       // A handler that is stopped must fail, or its result could win.
       const stopped = new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('stopped'))));
-      return Promise.race([contest, stopped]);
+      return Promise.race([completion, stopped]);
     });
-    spawn(insist(this.#ports, () => worker.start()));
+    spawn(retryUntilAnswered(this.#ports, () => worker.start()));
   }
 
   /** Adds the routes of queues, and makes the pages of watches small. These routes are built for each request. */
-  #doorOf(node: number): ReturnType<LinesParts['doorOf']> {
-    const door = this.#parts.doorOf(node);
-    if (door === undefined) return undefined;
-    const httpFor = ({ pathname }: URL): HttpDoor => {
-      if (pathname === watchPath) return new HttpDoor(door.service, [], () => [watchRoute(door.service, smallPages)]);
-      return pathname.startsWith('/v1/queues') ? new HttpDoor(door.service, queueRoutes(door.service)) : door.http;
+  #apiOf(node: number): ReturnType<ClientNetworkParts['apiOf']> {
+    const api = this.#parts.apiOf(node);
+    if (api === undefined) return undefined;
+    const httpFor = ({ pathname }: URL): HttpApi => {
+      if (pathname === watchPath) return new HttpApi(api.service, [], () => [watchRoute(api.service, smallPages)]);
+      return pathname.startsWith('/v1/queues') ? new HttpApi(api.service, queueRoutes(api.service)) : api.http;
     };
-    return { ...door, http: { answer: (request) => httpFor(request.url).answer(request) } };
+    return { ...api, http: { answer: (request) => httpFor(request.url).answer(request) } };
   }
 
-  #client(lines: Lines, computer: Computer = {}, only?: number, wrap = (usual: Surroundings): Surroundings => usual): QuorateClient {
+  #client(
+    network: ClientNetwork,
+    computer: Computer = {},
+    only?: number,
+    wrap = (usual: Surroundings): Surroundings => usual,
+  ): QuorateClient {
     const endpoints = only !== undefined ? [urlOf(only)] : Array.from({ length: this.#parts.nodes }, (_, node) => urlOf(node));
     const id = (): string => `id-${++this.#ids}`;
-    return new QuorateClient({ endpoints, timeoutMs: 5000 }, wrap(surroundingsOf(this.#parts, lines, id, computer)));
+    return new QuorateClient({ endpoints, timeoutMs: 5000 }, wrap(surroundingsOf(this.#parts, network, id, computer)));
   }
 }

@@ -1,8 +1,8 @@
 import { type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { CommandOf } from '../../../src/state/commands.ts';
 import { submissionOf, type TaskBody } from '../../../src/state/submission.ts';
-import { crashType, type Office, providerType, thought } from './office.ts';
-import { night } from './teamwork.ts';
+import { crashType, type ClientContext, providerType, softType } from './client-context.ts';
+import { nightSwarm } from './teamwork.ts';
 
 export const queues = ['red', 'green', 'blue'] as const;
 export const providerQueue = 'calls';
@@ -18,23 +18,23 @@ export const job = (id: TaskId, body: Omit<TaskBody, 'payload'>): CommandOf<'Sub
  * very many successors. The leases of the fifth outlast an agent's time to live.
  */
 export class Tenant {
-  readonly #office: Office;
+  readonly #context: ClientContext;
   readonly #number: number;
   #submitted = 0;
 
-  constructor(office: Office, number: number) {
-    this.#office = office;
+  constructor(context: ClientContext, number: number) {
+    this.#context = context;
     this.#number = number;
   }
 
   start(): void {
-    const office = this.#office;
-    office.every(250, () => (office.hasQueues && office.oneIn(5) ? this.#submitGraph() : this.#submit([this.#draw(this.#earlier())])));
-    if (this.#number === 0) office.every(1500, () => this.#submitThought());
-    if (this.#number === 1) office.every(4000, () => this.#submitCrashes());
+    const context = this.#context;
+    context.every(250, () => (context.hasQueues && context.oneIn(5) ? this.#submitGraph() : this.#submit([this.#draw(this.#earlier())])));
+    if (this.#number === 0) context.every(1500, () => this.#submitSoftTask());
+    if (this.#number === 1) context.every(4000, () => this.#submitCrashes());
     if (this.#number === 2) this.#callProvider();
-    if (this.#number === 3) office.after(3000, () => this.#submitFan());
-    if (this.#number === 4) office.every(50, () => this.#submitLong());
+    if (this.#number === 3) context.after(3000, () => this.#submitFan());
+    if (this.#number === 4) context.every(50, () => this.#submitLong());
   }
 
   #newId(): TaskId {
@@ -42,56 +42,56 @@ export class Tenant {
   }
 
   #earlier(): readonly TaskId[] {
-    const office = this.#office;
-    return office.oneIn(5) && office.tasks.length > 0 ? [office.pick(office.tasks.slice(-10))] : [];
+    const context = this.#context;
+    return context.oneIn(5) && context.tasks.length > 0 ? [context.pick(context.tasks.slice(-10))] : [];
   }
 
   #draw(after: readonly TaskId[]): CommandOf<'SubmitTask'> {
-    const office = this.#office;
-    const oneIn = <T>(count: number, value: T): T | undefined => (office.oneIn(count) ? value : undefined);
+    const context = this.#context;
+    const oneIn = <T>(count: number, value: T): T | undefined => (context.oneIn(count) ? value : undefined);
     const plain = {
-      type: office.pick(['job-a', 'job-b', 'job-c']),
-      requires: oneIn(4, [office.pick(['db', 'db', 'gpu'])]),
-      swarm: oneIn(6, night),
-      priority: oneIn(3, office.below(10)),
+      type: context.pick(['job-a', 'job-b', 'job-c']),
+      requires: oneIn(4, [context.pick(['db', 'db', 'gpu'])]),
+      swarm: oneIn(6, nightSwarm),
+      priority: oneIn(3, context.below(10)),
       maxAttempts: oneIn(3, 1),
-      delayMs: oneIn(10, office.below(1000)),
-      deadlineMs: oneIn(10, 1 + office.below(2000)),
+      delayMs: oneIn(10, context.below(1000)),
+      deadlineMs: oneIn(10, 1 + context.below(2000)),
     };
-    if (!office.hasQueues) return job(this.#newId(), { ...plain, leaseMs: 1000 });
-    const key = oneIn(3, office.pick(['k1', 'k2']));
+    if (!context.hasQueues) return job(this.#newId(), { ...plain, leaseMs: 1000 });
+    const key = oneIn(3, context.pick(['k1', 'k2']));
     return job(this.#newId(), {
       ...plain,
-      queue: oneIn(2, office.pick(queues)),
+      queue: oneIn(2, context.pick(queues)),
       labels: oneIn(2, { tenant: `t${this.#number}` }),
       after: after.length === 0 ? undefined : after,
-      afterFailure: after.length === 0 ? undefined : oneIn(1 + office.below(2), office.pick(['wait', 'cancel', 'run'])),
+      afterFailure: after.length === 0 ? undefined : oneIn(1 + context.below(2), context.pick(['wait', 'cancel', 'run'])),
       approval: oneIn(8, 'person' as const),
-      attemptTimeoutMs: office.isUpgraded ? oneIn(6, 100 + office.below(600)) : undefined,
+      attemptTimeoutMs: context.isUpgraded ? oneIn(6, 100 + context.below(600)) : undefined,
       key,
       inOrder: key === undefined ? undefined : oneIn(2, true),
     });
   }
 
-  #submitThought(): void {
-    if (this.#office.isUpgraded)
-      this.#submit([job(this.#newId(), { type: thought, requires: [thought], queue: 'default', leaseMs: 1000 })]);
+  #submitSoftTask(): void {
+    if (this.#context.isUpgraded)
+      this.#submit([job(this.#newId(), { type: softType, requires: [softType], queue: 'default', leaseMs: 1000 })]);
   }
 
   #submitLong(): void {
-    if (this.#office.hasQueues) this.#submit([job(this.#newId(), { type: 'job-a', queue: this.#office.pick(queues), leaseMs: 5000 })]);
+    if (this.#context.hasQueues) this.#submit([job(this.#newId(), { type: 'job-a', queue: this.#context.pick(queues), leaseMs: 5000 })]);
   }
 
   /** Only one agent can do them, so they meet there. */
   #submitCrashes(): void {
     const body = { type: crashType, requires: ['gpu'], queue: 'default', leaseMs: 1000 };
-    if (this.#office.hasQueues) this.#submit([job(this.#newId(), body), job(this.#newId(), body)]);
+    if (this.#context.hasQueues) this.#submit([job(this.#newId(), body), job(this.#newId(), body)]);
   }
 
   #submitGraph(): void {
     const tasks = [this.#draw(this.#earlier())];
-    for (let left = 1 + this.#office.below(3); left > 0; left--)
-      tasks.push(this.#draw([this.#office.pick(tasks).task, this.#office.pick(tasks).task]));
+    for (let left = 1 + this.#context.below(3); left > 0; left--)
+      tasks.push(this.#draw([this.#context.pick(tasks).task, this.#context.pick(tasks).task]));
     this.#submit(tasks);
   }
 
@@ -100,27 +100,27 @@ export class Tenant {
     const first = job(this.#newId(), { type: 'job-a', queue: 'default', approval: 'person', deadlineMs: 1000 });
     const body = { type: 'job-a', queue: 'default', after: [first.task], afterFailure: 'cancel' } as const;
     this.#submit([first, ...Array.from({ length: fanOut }, () => job(this.#newId(), body))]);
-    this.#office.after(500, () => this.#office.send({ op: 'CancelTask', task: first.task }));
+    this.#context.after(500, () => this.#context.send({ op: 'CancelTask', task: first.task }));
   }
 
   #callProvider(): void {
-    const office = this.#office;
-    office.every(300, () => this.#submit([job(this.#newId(), { type: providerType, queue: providerQueue })]));
+    const context = this.#context;
+    context.every(300, () => this.#submit([job(this.#newId(), { type: providerType, queue: providerQueue })]));
     const setDown = (isDown: boolean): void => {
-      office.isProviderDown = isDown && office.isOpen;
-      if (office.isOpen) office.after(isDown ? 8000 : 2000, () => setDown(!isDown));
+      context.isProviderDown = isDown && context.isOpen;
+      if (context.isOpen) context.after(isDown ? 8000 : 2000, () => setDown(!isDown));
     };
     setDown(true);
   }
 
   #submit(tasks: readonly CommandOf<'SubmitTask'>[]): void {
-    const office = this.#office;
+    const context = this.#context;
     const [only] = tasks;
     const items = tasks.map(({ op: _op, ...fields }) => fields);
-    office.send(only !== undefined && tasks.length === 1 ? only : { op: 'SubmitTasks', tasks: items }, (result) => {
+    context.send(only !== undefined && tasks.length === 1 ? only : { op: 'SubmitTasks', tasks: items }, (result) => {
       if (result?.ok !== true) return;
-      for (const { task } of tasks) office.observer.submitted(task);
-      office.tasks.push(...tasks.map(({ task }) => task));
+      for (const { task } of tasks) context.observer.submitted(task);
+      context.tasks.push(...tasks.map(({ task }) => task));
     });
   }
 }

@@ -1,11 +1,11 @@
 import type { Random } from '../../../src/core/random.ts';
-import { WholeModel } from '../../invariants/dossiers/all.ts';
+import { TaskChecker } from '../../invariants/lifecycle/all.ts';
 import { checkIndexes } from '../../invariants/tables/indexes.ts';
 import { beginRoundTrip } from '../../invariants/tables/round-trip.ts';
-import { Rounds } from '../../invariants/tables/rounds.ts';
-import type { Shares } from '../bench.ts';
+import { SchedulerChecker } from '../../invariants/tables/scheduler-checker.ts';
+import type { Shares } from '../state-driver.ts';
 import { holderShares } from './holders.ts';
-import { Meetings } from './meetings.ts';
+import { PairCoverage } from './pair-coverage.ts';
 import { Mix } from './mix.ts';
 import { peopleShares } from './people.ts';
 import { Submitters } from './submitters.ts';
@@ -17,13 +17,13 @@ import { Submitters } from './submitters.ts';
 export function drillMix(random: Random, steps: number): readonly string[] {
   const mix = new Mix(random);
   const { state } = mix;
-  const model = new WholeModel();
-  const meetings = new Meetings(model.dossiers);
-  const rounds = mix.maybe(4, new Rounds(random));
-  mix.onDeed = (deed) => model.take(deed, state);
+  const checker = new TaskChecker();
+  const coverage = new PairCoverage(checker.taskModel);
+  const schedulerChecker = mix.maybe(4, new SchedulerChecker(random));
+  mix.onEveryCommand = (applied) => checker.take(applied, state);
   mix.onAccepted = (command, events) => {
-    meetings.take(command, events, state);
-    rounds?.onApplied(events, state);
+    coverage.take(command, events, state);
+    schedulerChecker?.onApplied(events, state);
   };
   const submitters = new Submitters(mix);
   const shares: Shares = [
@@ -31,7 +31,7 @@ export function drillMix(random: Random, steps: number): readonly string[] {
     ...holderShares(mix),
     ...submitters.shares(),
     [2 + mix.share('deadlines', 3), () => mix.passTime()],
-    [rounds === undefined ? 0 : 4, () => rounds?.play(state, (command) => mix.send(command))],
+    [schedulerChecker === undefined ? 0 : 4, () => schedulerChecker?.assignAll(state, (command) => mix.send(command))],
   ];
   const kinds = shares.flatMap(([share, step]) => Array.from({ length: share + mix.below(share + 1) }, () => step));
   const least = 1 + mix.below(4);
@@ -42,5 +42,5 @@ export function drillMix(random: Random, steps: number): readonly string[] {
   }
   checkIndexes(state, random);
   beginRoundTrip(state)();
-  return meetings.pairs();
+  return coverage.pairs();
 }

@@ -4,14 +4,14 @@ import type { Submission } from '../../../src/state/work-fields.ts';
 import type { StateLimits } from '../../../src/tasks/limits.ts';
 import { logbookOf, type Task } from '../../../src/tasks/task.ts';
 import { job, queues } from '../../clients/work/tenants.ts';
-import { Bench } from '../bench.ts';
+import { StateDriver } from '../state-driver.ts';
 import { drawFeatures, type Feature } from './features.ts';
 
 /** The capabilities that race. */
 export const tools = ['claude', 'codex', 'local/model'];
 
-/** A bench with a few drawn features and tiny limits, so that these features meet within a few dozen steps. */
-export class Mix extends Bench {
+/** A driver with a few drawn features and tiny limits, so that these features meet within a few dozen steps. */
+export class Mix extends StateDriver {
   readonly #features: ReadonlySet<Feature>;
   /** A task has each option of those features once in so many times. */
   readonly #rarity = 2 + this.below(3);

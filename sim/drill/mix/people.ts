@@ -1,7 +1,7 @@
 import { isDisputed, isFailure, isTerminal, isWaiting, logbookOf, type Task } from '../../../src/tasks/task.ts';
-import { changeQueue, put } from '../../clients/work/steering.ts';
+import { changeQueue, put } from '../../clients/work/queue-operator.ts';
 import { queues } from '../../clients/work/tenants.ts';
-import type { Shares } from '../bench.ts';
+import type { Shares } from '../state-driver.ts';
 import { actAsAgent, plan } from '../work-steps.ts';
 import type { Feature } from './features.ts';
 import type { Mix } from './mix.ts';

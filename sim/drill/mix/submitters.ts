@@ -4,7 +4,7 @@ import { progressOfRow, revivalOf } from '../../../src/state/revival.ts';
 import type { Submission } from '../../../src/state/work-fields.ts';
 import { amountIn, type StoredBatch } from '../../../src/tasks/batches.ts';
 import { failedStates, logbookOf } from '../../../src/tasks/task.ts';
-import type { Shares } from '../bench.ts';
+import type { Shares } from '../state-driver.ts';
 import { rowsLike } from '../rows.ts';
 import type { Mix } from './mix.ts';
 

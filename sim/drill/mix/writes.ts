@@ -1,7 +1,7 @@
 import type { TaskId } from '../../../src/core/ids.ts';
 import type { Submission } from '../../../src/state/work-fields.ts';
 import { logbookOf, type Task } from '../../../src/tasks/task.ts';
-import type { Write } from '../../invariants/steps/diaries.ts';
+import type { Write } from '../../model/step-model.ts';
 import type { Mix } from './mix.ts';
 
 // The writes of holders into the logbooks of their tasks.

@@ -1,10 +1,10 @@
 import { defined } from '../../../src/core/assert.ts';
 import { hold } from '../../violation.ts';
-import type { Diary } from './diaries.ts';
+import type { StepState } from '../../model/step-model.ts';
 
 /** A task as it was assigned. */
-interface Assignment extends Pick<Diary, 'steps' | 'rewinds'> {
-  readonly diary: Diary;
+interface Assignment extends Pick<StepState, 'steps' | 'rewinds'> {
+  readonly stepState: StepState;
 }
 
 const name = 'holders-read-all-steps';
@@ -15,38 +15,38 @@ const name = 'holders-read-all-steps';
  */
 export class Holders {
   readonly #byFence = new Map<number, Assignment>();
-  readonly #keys = new Map<Diary, Map<string, string>>();
+  readonly #keys = new Map<StepState, Map<string, string>>();
   readonly #usedKeys = new Set<string>();
 
-  onAssigned(diary: Diary): void {
-    this.#byFence.set(diary.last.fence, { diary, steps: diary.steps, rewinds: diary.rewinds });
+  onAssigned(stepState: StepState): void {
+    this.#byFence.set(stepState.last.fence, { stepState, steps: stepState.steps, rewinds: stepState.rewinds });
   }
 
   /** A node has answered with the names of the steps, or with undefined for a stale fence. */
   onRead(fence: number, names: readonly string[] | undefined): void {
-    const { diary, steps } = this.#assignmentOf(fence);
-    const isRight = names === undefined ? !diary.isHeldUnder(fence) : steps.every((step, at) => names[at] === step.name);
-    hold(isRight, name, () => `the holder of ${diary.id} reads ${names?.length ?? 'none'} of its ${steps.length} steps`);
+    const { stepState, steps } = this.#assignmentOf(fence);
+    const isRight = names === undefined ? !stepState.isHeldUnder(fence) : steps.every((step, at) => names[at] === step.name);
+    hold(isRight, name, () => `the holder of ${stepState.id} reads ${names?.length ?? 'none'} of its ${steps.length} steps`);
   }
 
   /** A worker calls the function of a step. */
   onRun(fence: number, step: string, key: string): void {
-    const { diary, steps, rewinds } = this.#assignmentOf(fence);
-    hold(!steps.some((saved) => saved.name === step), name, () => `the saved step ${step} of ${diary.id} runs again`);
-    const keys = this.#keys.get(diary) ?? new Map<string, string>();
+    const { stepState, steps, rewinds } = this.#assignmentOf(fence);
+    hold(!steps.some((saved) => saved.name === step), name, () => `the saved step ${step} of ${stepState.id} runs again`);
+    const keys = this.#keys.get(stepState) ?? new Map<string, string>();
     const earlier = keys.get(`${rewinds} ${step}`);
     const isOwn = earlier === undefined ? !this.#usedKeys.has(key) : earlier === key;
-    hold(isOwn, 'one-key-per-step', () => `step ${step} of ${diary.id} has the key ${key} after ${earlier ?? 'another step'}`);
-    this.#keys.set(diary, keys.set(`${rewinds} ${step}`, key));
+    hold(isOwn, 'one-key-per-step', () => `step ${step} of ${stepState.id} has the key ${key} after ${earlier ?? 'another step'}`);
+    this.#keys.set(stepState, keys.set(`${rewinds} ${step}`, key));
     this.#usedKeys.add(key);
   }
 
   /** A worker begins an attempt of a step that has several. */
   onAttempt(fence: number, step: string, attempt: number): void {
-    const { diary } = this.#assignmentOf(fence);
-    const due = (diary.failures.get(step) ?? 0) + 1;
-    if (diary.isHeldUnder(fence))
-      hold(attempt === due, 'step-attempts-are-kept', () => `step ${step} of ${diary.id} begins attempt ${attempt}, and not ${due}`);
+    const { stepState } = this.#assignmentOf(fence);
+    const due = (stepState.failures.get(step) ?? 0) + 1;
+    if (stepState.isHeldUnder(fence))
+      hold(attempt === due, 'step-attempts-are-kept', () => `step ${step} of ${stepState.id} begins attempt ${attempt}, and not ${due}`);
   }
 
   #assignmentOf(fence: number): Assignment {

@@ -6,16 +6,25 @@ import type { Logbook } from '../../../src/tasks/logbook.ts';
 import { dismissals, isHeld, isTerminal, isWaiting, logbookOf, type Task } from '../../../src/tasks/task.ts';
 import { hold } from '../../violation.ts';
 import { differenceOf } from '../difference.ts';
-import { type Diary, endsText, makesStep, type NotedStep, stepNameOf, stepOf, type TaskEvent, type Write } from './diaries.ts';
+import {
+  type StepState,
+  endsText,
+  makesStep,
+  type SavedStep,
+  stepNameOf,
+  stepOf,
+  type TaskEvent,
+  type Write,
+} from '../../model/step-model.ts';
 
 /** An invariant of docs/guide/steps.md. Each hook throws a `Violation`. */
 export interface StepRule {
-  /** A holder's command, also a rejected one. The diary doesn't have it yet. */
-  onWrite?(diary: Diary, write: Write, result: CommandResult, state: ClusterState): void;
-  /** The diary has all earlier events. */
-  onEvent?(diary: Diary, event: TaskEvent, state: ClusterState): void;
-  /** Compares the diary with the state, after a command. `isIdle`: that was a `Tick` which found no task due. */
-  onState?(diary: Diary, task: Task, state: ClusterState, isIdle: boolean): void;
+  /** A holder's command, also a rejected one. The model doesn't have it yet. */
+  onWrite?(stepState: StepState, write: Write, result: CommandResult, state: ClusterState): void;
+  /** The model has all earlier events. */
+  onEvent?(stepState: StepState, event: TaskEvent, state: ClusterState): void;
+  /** Compares the model with the state, after a command. `isIdle`: that was a `Tick` which found no task due. */
+  onState?(stepState: StepState, task: Task, state: ClusterState, isIdle: boolean): void;
 }
 
 function same(invariant: string, what: string, found: unknown, expected: unknown): void {
@@ -23,8 +32,8 @@ function same(invariant: string, what: string, found: unknown, expected: unknown
   hold(difference === undefined, invariant, () => `${what}${difference}`);
 }
 
-/** Compares the chosen steps of a diary with those at their places in the state. */
-function sameSteps(invariant: string, { id, steps }: Diary, logbook: Logbook, isChosen: (step: NotedStep) => boolean): void {
+/** Compares the chosen steps of the model with those at their places in the state. */
+function sameSteps(invariant: string, { id, steps }: StepState, logbook: Logbook, isChosen: (step: SavedStep) => boolean): void {
   for (const [at, step] of steps.entries()) {
     if (!isChosen(step)) continue;
     const { name, kind, value = '', error } = logbook.steps[at] ?? {};
@@ -33,47 +42,49 @@ function sameSteps(invariant: string, { id, steps }: Diary, logbook: Logbook, is
   }
 }
 
-const isRace = ({ write }: NotedStep): boolean => write.op === 'WaitTask' && write.kind === 'race';
+const isRace = ({ write }: SavedStep): boolean => write.op === 'WaitTask' && write.kind === 'race';
 
 /** True for a command that comes again, as after a lost answer. */
-export function isRepeat(diary: Diary, write: Write): boolean {
+export function isRepeat(stepState: StepState, write: Write): boolean {
   if (!makesStep(write)) return false;
-  const known = diary.steps.find(({ name }) => name === stepNameOf(write));
+  const known = stepState.steps.find(({ name }) => name === stepNameOf(write));
   if (write.op === 'WaitTask')
-    return [known?.write, diary.wait].some((first) => first?.op === write.op && first.name === write.name && first.fence === write.fence);
+    return [known?.write, stepState.wait].some(
+      (first) => first?.op === write.op && first.name === write.name && first.fence === write.fence,
+    );
   const { kind, value, error } = stepOf(write);
-  return diary.isHeldUnder(write.fence) && known?.kind === kind && known.value === value && known.error === error;
+  return stepState.isHeldUnder(write.fence) && known?.kind === kind && known.value === value && known.error === error;
 }
 
 /** The task's dismissal has ended it, or the next `Tick` does. */
-const isBeingCancelled = ({ last }: Diary, state: ClusterState, isIdle: boolean): boolean =>
+const isBeingCancelled = ({ last }: StepState, state: ClusterState, isIdle: boolean): boolean =>
   last.state === 'cancelling' || (!isIdle && (state.nextDueTs() ?? Infinity) <= state.ts);
 
 /** Only the current fence adds steps. A saved step changes only by `RetryTask` or `RewindTask`. */
 const stepsAreFenced: StepRule = {
-  onWrite(diary, write, { ok }) {
-    if (!ok || isRepeat(diary, write)) return;
-    const { id, last, steps } = diary;
+  onWrite(stepState, write, { ok }) {
+    if (!ok || isRepeat(stepState, write)) return;
+    const { id, last, steps } = stepState;
     hold(
-      diary.isHeldUnder(write.fence),
+      stepState.isHeldUnder(write.fence),
       'steps-are-fenced',
       () => `${write.op} has fence ${write.fence}, and ${id} is ${last.state} under ${last.fence}`,
     );
     const known = steps.find(({ name }) => makesStep(write) && name === stepNameOf(write));
     hold(known === undefined, 'steps-are-fenced', () => `step ${known?.name} of ${id} is acknowledged with two contents`);
   },
-  onState(diary, task) {
+  onState(stepState, task) {
     const logbook = logbookOf(task);
-    const summaryOf = ({ steps, checkpoint }: Diary | Logbook) => ({ steps: steps.length, checkpoint: checkpoint?.value });
-    same('steps-are-fenced', diary.id, summaryOf(logbook), summaryOf(diary));
-    sameSteps('steps-are-fenced', diary, logbook, ({ kind }) => kind === 'run' || kind === 'cleanup');
+    const summaryOf = ({ steps, checkpoint }: StepState | Logbook) => ({ steps: steps.length, checkpoint: checkpoint?.value });
+    same('steps-are-fenced', stepState.id, summaryOf(logbook), summaryOf(stepState));
+    sameSteps('steps-are-fenced', stepState, logbook, ({ kind }) => kind === 'run' || kind === 'cleanup');
   },
 };
 
 /** A save whose answer was lost is accepted again. */
 const savesMayRepeat: StepRule = {
-  onWrite(diary, write, { ok }) {
-    if (isRepeat(diary, write)) hold(ok, 'saves-may-repeat', () => `the repeat of ${write.op} for ${diary.id} is rejected`);
+  onWrite(stepState, write, { ok }) {
+    if (isRepeat(stepState, write)) hold(ok, 'saves-may-repeat', () => `the repeat of ${write.op} for ${stepState.id} is rejected`);
   },
 };
 
@@ -88,19 +99,22 @@ const holdersReadAllSteps: StepRule = {
 
 /** Each wait has one outcome, which the order of the log decides. Each signal ends at most one wait, or is kept. */
 const oneOutcomePerWait: StepRule = {
-  onEvent(diary, { state, reason, ts }) {
-    const { id, wait } = diary;
+  onEvent(stepState, { state, reason, ts }) {
+    const { id, wait } = stepState;
     if (reason !== 'woken' && (wait === undefined || state !== 'pending')) return;
-    const isMet = reason === 'woken' && wait !== undefined && (diary.outcome !== undefined || ts >= wait.untilTs);
+    const isMet = reason === 'woken' && wait !== undefined && (stepState.outcome !== undefined || ts >= wait.untilTs);
     hold(isMet, 'one-outcome-per-wait', () => `${id} goes on (${reason}), although it has no wait with an outcome`);
   },
-  onState(diary, task) {
+  onState(stepState, task) {
     // No handler has asked for the wait of a race. `racesEndRightly` checks it.
-    if (diary.runners.length > 0) return;
+    if (stepState.runners.length > 0) return;
     const logbook = logbookOf(task);
-    const summaryOf = ({ wait, inbox }: Diary | Logbook) => ({ wait: wait?.name, inbox: inbox.map(({ name, value }) => [name, value]) });
-    same('one-outcome-per-wait', diary.id, summaryOf(logbook), summaryOf(diary));
-    sameSteps('one-outcome-per-wait', diary, logbook, (step) => step.write.op === 'WaitTask' && !isRace(step));
+    const summaryOf = ({ wait, inbox }: StepState | Logbook) => ({
+      wait: wait?.name,
+      inbox: inbox.map(({ name, value }) => [name, value]),
+    });
+    same('one-outcome-per-wait', stepState.id, summaryOf(logbook), summaryOf(stepState));
+    sameSteps('one-outcome-per-wait', stepState, logbook, (step) => step.write.op === 'WaitTask' && !isRace(step));
   },
 };
 
@@ -116,25 +130,29 @@ const waitsEndWhenDue: StepRule = {
 
 /** Children exist exactly if their step was saved. They are cancelled exactly if their parent no longer needs them. */
 const childrenMatchSteps: StepRule = {
-  onWrite(diary, write, { ok, index }, { tasks }) {
+  onWrite(stepState, write, { ok, index }, { tasks }) {
     if (write.op !== 'SpawnTasks') return;
     // A failed predecessor may cancel a child, and a full state remove it, in the same command.
     const staying = write.tasks.filter(({ task, options }) => options?.afterFailure !== 'cancel' || tasks.get(task) !== undefined);
     const made = staying.filter(({ task }) => tasks.get(task)?.createdIndex === index).length;
-    const due = ok && !isRepeat(diary, write) ? staying.length : 0;
-    hold(made === due, 'children-match-steps', () => `step ${write.name} of ${diary.id} has made ${made} children, and not ${due}`);
+    const due = ok && !isRepeat(stepState, write) ? staying.length : 0;
+    hold(made === due, 'children-match-steps', () => `step ${write.name} of ${stepState.id} has made ${made} children, and not ${due}`);
   },
   onEvent({ id, dismissal, isAbandoned }, { reason }) {
     if (isAbandoned && reason === 'parent_ended') return;
     if (dismissals.some((each) => each === reason)) same('children-match-steps', `the dismissal of ${id}`, reason, dismissal);
   },
-  onState(diary, task, state, isIdle) {
+  onState(stepState, task, state, isIdle) {
     const logbook = logbookOf(task);
-    const idsOf = ({ children }: Diary | Logbook): readonly string[] => children.map(({ id }) => id);
-    same('children-match-steps', `the children of ${diary.id}`, idsOf(logbook), idsOf(diary));
-    sameSteps('children-match-steps', diary, logbook, ({ kind }) => kind === 'spawn');
-    if (diary.dismissal !== undefined && diary.dismissal !== 'race_lost')
-      hold(isBeingCancelled(diary, state, isIdle), 'children-match-steps', () => `${diary.id} goes on after ${diary.dismissal}`);
+    const idsOf = ({ children }: StepState | Logbook): readonly string[] => children.map(({ id }) => id);
+    same('children-match-steps', `the children of ${stepState.id}`, idsOf(logbook), idsOf(stepState));
+    sameSteps('children-match-steps', stepState, logbook, ({ kind }) => kind === 'spawn');
+    if (stepState.dismissal !== undefined && stepState.dismissal !== 'race_lost')
+      hold(
+        isBeingCancelled(stepState, state, isIdle),
+        'children-match-steps',
+        () => `${stepState.id} goes on after ${stepState.dismissal}`,
+      );
   },
 };
 
@@ -160,10 +178,10 @@ const begunWorkCanEnd: StepRule = {
 
 /** A race has the first child that succeeds as its only winner, and the others are cancelled. */
 const oneWinnerPerRace: StepRule = {
-  onState(diary, task, state, isIdle) {
-    sameSteps('one-winner-per-race', diary, logbookOf(task), isRace);
-    if (diary.dismissal === 'race_lost')
-      hold(isBeingCancelled(diary, state, isIdle), 'one-winner-per-race', () => `${diary.id} has lost its race, and goes on`);
+  onState(stepState, task, state, isIdle) {
+    sameSteps('one-winner-per-race', stepState, logbookOf(task), isRace);
+    if (stepState.dismissal === 'race_lost')
+      hold(isBeingCancelled(stepState, state, isIdle), 'one-winner-per-race', () => `${stepState.id} has lost its race, and goes on`);
   },
 };
 

@@ -3,11 +3,11 @@ import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { hold } from '../../violation.ts';
-import type { Deed, Invariant, NodeView } from '../invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from '../invariant.ts';
 import { differenceOf } from '../difference.ts';
 import { contentsOf } from './contents.ts';
 import { checkIndexes } from './indexes.ts';
-import { maxJudged, Rounds } from './rounds.ts';
+import { maxJudged, SchedulerChecker } from './scheduler-checker.ts';
 
 const name = 'snapshots-are-whole';
 
@@ -42,14 +42,15 @@ export class SnapshotsAreWhole implements Invariant {
   #commands = 0;
   #restore: (() => ClusterState) | undefined;
 
-  onCommand({ replica: { state } }: NodeView, { isFirst }: Deed): void {
+  onCommand({ replica: { state } }: NodeView, { isFirst }: AppliedCommand): void {
     if (!isFirst || !(state instanceof ClusterState)) return;
     if (++this.#commands === beginAt && isSmall(state)) this.#restore = beginRoundTrip(state);
     if (this.#commands !== restoreAt || this.#restore === undefined) return;
     const copy = this.#restore();
     const random = new SeededRandom(copy.ts);
     checkIndexes(copy, random);
-    if (copy.version === newestVersion && copy.tasks.live <= maxJudged) new Rounds(random).play(copy, (command) => applyTo(copy, command));
+    if (copy.version === newestVersion && copy.tasks.live <= maxJudged)
+      new SchedulerChecker(random).assignAll(copy, (command) => applyTo(copy, command));
   }
 
   onWhole(state: ClusterState): void {

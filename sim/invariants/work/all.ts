@@ -4,9 +4,9 @@ import type { Command } from '../../../src/state/commands.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { evaluated, Violation } from '../../violation.ts';
-import { type Deed, type Invariant, isRealState, type NodeView } from '../invariant.ts';
+import { type AppliedCommand, type Invariant, isRealState, type NodeView } from '../invariant.ts';
 import * as attempts from './attempts.ts';
-import { Book } from './book.ts';
+import { QueueModel } from '../../model/queue-model.ts';
 import * as choices from './choices.ts';
 import * as faults from './faults.ts';
 import * as gates from './gates.ts';
@@ -65,60 +65,63 @@ export const workInvariants = (): readonly WorkInvariant[] => [
   teamwork.oneHandleKey(),
 ];
 
-/** Commands between two comparisons of the book with a restored copy of the state. */
+/** Commands between two comparisons of the model with a restored copy of the state. */
 const restoreEvery = 128;
 
-/** Keeps the book, and checks the invariants of queues, gates and groups against it. */
+/** Keeps a `QueueModel`, and checks the invariants of queues, gates and groups against it. */
 export class WorkIsInOrder implements Invariant {
   readonly name = 'work-is-in-order';
   /** The kinds of events that have happened, like `queue outage` or `task blocked`. */
   readonly seen = new Set<string>();
-  readonly #book: Book;
+  readonly #queueModel: QueueModel;
   readonly #invariants: readonly WorkInvariant[];
   readonly #byHook: Partial<Record<keyof WorkInvariant, readonly WorkInvariant[]>> = {};
   readonly #compareEvery: number;
   #commands = 0;
 
-  /** @param compareEvery the commands between two comparisons of the book with the state. */
-  constructor(invariants = workInvariants(), compareEvery = 32, book = new Book()) {
-    this.#book = book;
+  /** @param compareEvery the commands between two comparisons of the model with the state. */
+  constructor(invariants = workInvariants(), compareEvery = 32, queueModel = new QueueModel()) {
+    this.#queueModel = queueModel;
     this.#compareEvery = compareEvery;
     this.#invariants = invariants;
   }
 
-  onCommand({ replica: { state } }: NodeView, { index, command: { command }, result, effects, isFirst, isStateAhead }: Deed): void {
+  onCommand(
+    { replica: { state } }: NodeView,
+    { index, command: { command }, result, effects, isFirst, isStateAhead }: AppliedCommand,
+  ): void {
     // A repeat gets the result of the first time.
     if (isFirst && result.ok && result.index === index && isRealState(state)) this.take(command, effects, state, isStateAhead);
   }
 
   #takeCommand(command: Command, effects: readonly StateEvent[], state: ClusterState): void {
-    this.#check('onCommand', (each) => each.onCommand?.(this.#book, command, effects, state.ts));
-    this.#book.onCommand(command, state);
+    this.#check('onCommand', (each) => each.onCommand?.(this.#queueModel, command, effects, state.ts));
+    this.#queueModel.onCommand(command, state);
   }
 
-  /** Books an accepted command. `state` is the one right after it, or after its batch. */
+  /** Takes an accepted command. `state` is the one right after it, or after its batch. */
   take(command: Command, effects: readonly StateEvent[], state: ClusterState, isStateAhead = false): void {
-    const book = this.#book;
+    const queueModel = this.#queueModel;
     evaluated(this.name);
     this.#takeCommand(command, effects, state);
     for (const event of effects) {
       // The retry of a task also retries the questions that its end has cancelled.
       if (event.kind === 'task' && event.reason === 'retried' && (command.op !== 'RetryTask' || event.task !== command.task))
         this.#takeCommand({ op: 'RetryTask', task: event.task }, [event], state);
-      if (event.kind === 'task') book.forgetNamesake(event);
-      this.#check('onEvent', (each) => each.onEvent?.(book, event, command));
+      if (event.kind === 'task') queueModel.forgetNamesake(event);
+      this.#check('onEvent', (each) => each.onEvent?.(queueModel, event, command));
       if (event.kind === 'task' && event.state === 'assigned' && event.agent !== undefined) {
-        const start = { task: defined(book.tasks.get(event.task), 'an assigned task was submitted'), ts: event.ts };
-        const agent = defined(book.agents.get(event.agent), 'an agent with a task has registered');
-        this.#check('onStart', (each) => each.onStart?.(book, start, agent), `${event.task} starts at ${event.agent}, but `);
+        const start = { task: defined(queueModel.tasks.get(event.task), 'an assigned task was submitted'), ts: event.ts };
+        const agent = defined(queueModel.agents.get(event.agent), 'an agent with a task has registered');
+        this.#check('onStart', (each) => each.onStart?.(queueModel, start, agent), `${event.task} starts at ${event.agent}, but `);
       }
-      book.onEvent(event, command);
-      this.#check('afterEvent', (each) => each.afterEvent?.(book, event, command));
+      queueModel.onEvent(event, command);
+      this.#check('afterEvent', (each) => each.afterEvent?.(queueModel, event, command));
       for (const mark of marksOf(event, command)) this.seen.add(mark);
     }
     if (isStateAhead) return;
-    book.afterCommand();
-    this.#check('afterCommand', (each) => each.afterCommand?.(book, state));
+    queueModel.afterCommand();
+    this.#check('afterCommand', (each) => each.afterCommand?.(queueModel, state));
     if (++this.#commands % this.#compareEvery === 0) this.compare(state);
     // Few snapshots are taken while an end is being passed on.
     if (this.#commands % restoreEvery === 0 || state.tasks.graph.due !== undefined) this.compareCopy(state);
@@ -127,11 +130,11 @@ export class WorkIsInOrder implements Invariant {
   compareCopy(state: ClusterState): void {
     const copy = restoreForeign(state.snapshot(), state.limits);
     this.compare(copy);
-    this.#check('onCopy', (each) => each.onCopy?.(this.#book, copy));
+    this.#check('onCopy', (each) => each.onCopy?.(this.#queueModel, copy));
   }
 
   compare(state: ClusterState): void {
-    this.#check('onState', (each) => each.onState?.(this.#book, state));
+    this.#check('onState', (each) => each.onState?.(this.#queueModel, state));
   }
 
   #check(hook: keyof WorkInvariant, flawOf: (invariant: WorkInvariant) => string | undefined, prefix = ''): void {

@@ -1,12 +1,12 @@
 import { isHeld, isTerminal } from '../../../src/tasks/task.ts';
-import { type BookedTask, type EventOf, isRest } from './book.ts';
+import { type QueuedTask, type EventOf, isRest } from '../../model/queue-model.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The invariants of a task's attempts, each from the section of docs/guide/work.md that it names.
 
 /** A task starts only after its delay and its backoff, and is due from then on, also if it comes back ("Gates"). */
 export function dueOnTime(): WorkInvariant {
-  const spans = new WeakMap<BookedTask, readonly [fromTs: number, toTs: number]>();
+  const spans = new WeakMap<QueuedTask, readonly [fromTs: number, toTs: number]>();
   return {
     name: 'due-on-time',
     onEvent({ tasks }, event, command) {
@@ -15,7 +15,7 @@ export function dueOnTime(): WorkInvariant {
       const { ts, state, waitedMs = 0 } = event;
       const { baseMs, factor, maxMs } = task.terms.backoff;
       const [fromTs, toTs] = spans.get(task) ?? [task.terms.dueTs, task.terms.dueTs];
-      const waitMs = Math.min(maxMs, baseMs * factor ** (task.last.attempt - task.diary.attemptsBefore - 1));
+      const waitMs = Math.min(maxMs, baseMs * factor ** (task.last.attempt - task.stepState.attemptsBefore - 1));
       if (isTerminal(task.last.state)) spans.set(task, [ts, ts]);
       else if (isRest(command) && isHeld(task.last.state)) spans.set(task, [fromTs, ts]);
       else if (state === 'retry_wait' && isHeld(task.last.state)) spans.set(task, [ts + Math.floor(0.75 * waitMs), ts + waitMs]);
@@ -36,7 +36,7 @@ export const attemptsEndRightly: WorkInvariant = {
   onEvent({ tasks, agents, version }, event, command) {
     const task = event.kind === 'task' && !isHeld(event.state) ? tasks.get(event.task) : undefined;
     if (event.kind !== 'task' || task === undefined || !isHeld(task.last.state) || version < 3) return undefined;
-    const { id, last, terms, returns, diary } = task;
+    const { id, last, terms, returns, stepState } = task;
     const isCounted = event.attempt === last.attempt;
     const isDraining = last.agent !== undefined && agents.get(last.agent)?.state === 'draining';
     if (command.op === 'CompleteTask') return unless(event.state === 'succeeded', () => `${id} is ${event.state} after its completion`);
@@ -49,7 +49,7 @@ export const attemptsEndRightly: WorkInvariant = {
     if (command.op === 'ReleaseTask' && isDraining && isCounted && returns.unbegun + 10 * returns.begun <= 32)
       return `${id} lost an attempt to the drain of ${last.agent}`;
     const isOver =
-      (command.op === 'FailTask' && !command.retryable) || (isCounted && last.attempt === diary.attemptsBefore + terms.maxAttempts);
+      (command.op === 'FailTask' && !command.retryable) || (isCounted && last.attempt === stepState.attemptsBefore + terms.maxAttempts);
     return unless(
       isOver === (event.state === 'dead'),
       () => `${id} is ${event.state} after attempt ${last.attempt} of ${terms.maxAttempts}`,
@@ -61,13 +61,13 @@ const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'ag
 
 /** No agent holds two tasks that were each lost twice since their last step ("Breakers and outages"). */
 export function suspectsRunApart(): WorkInvariant {
-  const counts = new WeakMap<BookedTask, number>();
-  const isSuspect = (task: BookedTask): boolean => (counts.get(task) ?? 0) >= 2;
+  const counts = new WeakMap<QueuedTask, number>();
+  const isSuspect = (task: QueuedTask): boolean => (counts.get(task) ?? 0) >= 2;
   const isAt = ({ state, agent }: EventOf<'task'>, holder: string): boolean => isHeld(state) && agent === holder;
   return {
     name: 'suspects-run-apart',
-    onCommand({ tasks, diaries }, command) {
-      const task = diaries.isProgress(command) ? tasks.get(command.task) : undefined;
+    onCommand({ tasks, stepModel }, command) {
+      const task = stepModel.isProgress(command) ? tasks.get(command.task) : undefined;
       return void (task && counts.delete(task));
     },
     onEvent({ tasks, version }, event) {

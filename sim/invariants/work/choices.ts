@@ -4,7 +4,7 @@ import { isBackup } from '../../../src/tasks/gates/agent.ts';
 import { closedGates } from '../../../src/tasks/gates/all.ts';
 import { schedule } from '../../../src/tasks/scheduler.ts';
 import type { Task } from '../../../src/tasks/task.ts';
-import { readyTasks } from '../tables/market.ts';
+import { readyTasks } from '../tables/scheduler-model.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The scheduler's choices. The log can't show them wrong, because a leader chooses by claims and assignments in flight
@@ -33,13 +33,13 @@ const isFree = (state: ClusterState, task: Task, agent: Agent): boolean =>
  */
 export const urgentWorkFirst: WorkInvariant = {
   name: 'urgent-work-first',
-  onCopy(book, state) {
-    const urgencyOf = ({ id }: Task): number => book.tasks.get(id)?.terms.priority ?? 0;
+  onCopy(queueModel, state) {
+    const urgencyOf = ({ id }: Task): number => queueModel.tasks.get(id)?.terms.priority ?? 0;
     const ready = readyTasks(state);
     return firstFlaw(state.registry.all(), (agent) => {
       const task = choiceAmong(state, [agent])?.task;
       // The trials of an outage have an order of their own.
-      if (task === undefined || book.queue(task.queue).streak.trialTs !== undefined) return undefined;
+      if (task === undefined || queueModel.queue(task.queue).streak.trialTs !== undefined) return undefined;
       return firstFlaw(ready, (other) => {
         const isBefore = (urgencyOf(other) - urgencyOf(task) || task.notBeforeTs - other.notBeforeTs) > 0;
         return unless(other.queue !== task.queue || !isBefore || !isFree(state, other, agent), () => `${task.id} goes before ${other.id}`);
@@ -56,10 +56,10 @@ const figures: Readonly<Record<string, (agent: Agent) => number>> = {
 /** The strategies that need no memory choose the agent with the lowest figure (docs/guide/work.md, "Strategies"). */
 export const strategiesAreFollowed: WorkInvariant = {
   name: 'strategies-are-followed',
-  onCopy(book, state) {
+  onCopy(queueModel, state) {
     const agents = [...state.registry.all()];
     const choice = choiceAmong(state, agents);
-    const figureOf = choice && figures[book.queue(choice.task.queue).settings.strategy];
+    const figureOf = choice && figures[queueModel.queue(choice.task.queue).settings.strategy];
     if (choice === undefined || figureOf === undefined) return undefined;
     const { task, agent } = choice;
     return firstFlaw(agents, (other) =>

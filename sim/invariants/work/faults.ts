@@ -1,6 +1,6 @@
 import { restAt } from '../../../src/tasks/resting.ts';
 import { isFailure, isHeld } from '../../../src/tasks/task.ts';
-import { type BookedTask, isRest } from './book.ts';
+import { type QueuedTask, isRest } from '../../model/queue-model.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The invariants of faults that are not a task's own, each from the section of docs/guide/work.md that it names.
@@ -8,13 +8,13 @@ import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 /** A rest costs no attempt, nor does a failure on the first day of an outage. Any other does ("Failing well"). */
 export const onlyOwnFaultsCount: WorkInvariant = {
   name: 'only-own-faults-count',
-  onEvent(book, event, command) {
-    const last = event.kind === 'task' && !isHeld(event.state) ? book.tasks.get(event.task)?.last : undefined;
+  onEvent(queueModel, event, command) {
+    const last = event.kind === 'task' && !isHeld(event.state) ? queueModel.tasks.get(event.task)?.last : undefined;
     if (event.kind !== 'task' || (last?.state !== 'assigned' && last?.state !== 'running')) return undefined;
     const isCounted = event.attempt === last.attempt;
     if (isRest(command)) return unless(!isCounted, () => `${event.task} lost an attempt to the rest of ${last.agent}`);
     if (event.reason !== 'failed' && event.reason !== 'attempts_exhausted') return undefined;
-    const { sinceTs = -Infinity } = book.queue(event.queue).streak;
+    const { sinceTs = -Infinity } = queueModel.queue(event.queue).streak;
     const isTrial = event.ts < sinceTs + 86_400_000;
     return unless(isCounted !== isTrial, () => `the failure of ${event.task} ${isTrial ? 'counts in an outage' : 'does not count'}`);
   },
@@ -42,8 +42,8 @@ export const restsEnd: WorkInvariant = {
 
 /** An attempt has all of its `attemptTimeoutMs`, and no `Tick` leaves it running for longer ("Attempts that hang"). */
 export function timeoutsHold(): WorkInvariant {
-  const endTs = new WeakMap<BookedTask, number>();
-  const leftMs = (task: BookedTask, ts: number): number => (endTs.get(task) ?? Infinity) - ts;
+  const endTs = new WeakMap<QueuedTask, number>();
+  const leftMs = (task: QueuedTask, ts: number): number => (endTs.get(task) ?? Infinity) - ts;
   let isIdleTick = false;
   return {
     name: 'timeouts-hold',
@@ -57,7 +57,7 @@ export function timeoutsHold(): WorkInvariant {
       }
       return undefined;
     },
-    onStart: (_book, { task, ts }) => void endTs.set(task, ts + (task.terms.attemptTimeoutMs ?? Infinity)),
+    onStart: (_queueModel, { task, ts }) => void endTs.set(task, ts + (task.terms.attemptTimeoutMs ?? Infinity)),
     onEvent({ tasks }, event, { op }) {
       const task = op === 'Tick' && event.kind === 'task' && event.ran !== undefined ? tasks.get(event.task) : undefined;
       return task && unless(leftMs(task, event.ts) <= 0, () => `${task.id} times out ${leftMs(task, event.ts)} ms early`);
@@ -84,10 +84,13 @@ export const failuresAreRemembered: WorkInvariant = {
 /** A failed task keeps the results of its predecessors, unless room is short ("Ended tasks"). */
 export const retriesHaveTheirResults: WorkInvariant = {
   name: 'retries-have-their-results',
-  onState: ({ tasks: booked, upgradedAt }, { tasks, limits }) =>
-    firstFlaw(booked.size < limits.maxTerminal ? booked.values() : [], ({ id, last, options: { after = [] } }) =>
+  onState: ({ tasks: modelled, upgradedAt }, { tasks, limits }) =>
+    firstFlaw(modelled.size < limits.maxTerminal ? modelled.values() : [], ({ id, last, options: { after = [] } }) =>
       firstFlaw(isFailure(last.state) && last.index > upgradedAt && tasks.get(id) !== undefined ? after : [], (before) =>
-        unless(booked.get(before)?.last.state !== 'succeeded' || tasks.get(before) !== undefined, () => `${id} is kept without ${before}`),
+        unless(
+          modelled.get(before)?.last.state !== 'succeeded' || tasks.get(before) !== undefined,
+          () => `${id} is kept without ${before}`,
+        ),
       ),
     ),
 };

@@ -1,6 +1,6 @@
 import { closedGates, type GateName } from '../../../src/tasks/gates/all.ts';
 import { isHeld } from '../../../src/tasks/task.ts';
-import type { Book } from './book.ts';
+import type { QueueModel } from '../../model/queue-model.ts';
 import { firstFlaw, type Start, unless, type WorkInvariant } from './work-invariant.ts';
 
 // No task starts while one of its gates is closed, and no gate is closed without a reason (docs/guide/work.md,
@@ -8,27 +8,27 @@ import { firstFlaw, type Start, unless, type WorkInvariant } from './work-invari
 
 /** The invariant of a gate that belongs to the task or its queue. It needs no agent. */
 interface GateInvariant extends WorkInvariant {
-  onStart(book: Book, start: Start): string | undefined;
+  onStart(queueModel: QueueModel, start: Start): string | undefined;
 }
 
 /** At a start, every predecessor has succeeded, or has ended under `run`, or a person has opened the gate. */
 export const predecessorsFirst: GateInvariant = {
   name: 'predecessors-first',
-  onStart: (_book, { task }) => unless(task.waitsFor.size === 0, () => `it waits for ${[...task.waitsFor].join(', ')}`),
+  onStart: (_queueModel, { task }) => unless(task.waitsFor.size === 0, () => `it waits for ${[...task.waitsFor].join(', ')}`),
 };
 
 /** At a start, a task that needs an approval has got one since its submission or its last retry. */
 export const approvedFirst: GateInvariant = {
   name: 'approved-first',
-  onStart: (_book, { task }) => unless(task.options.approval === undefined || task.isApproved, () => 'it is not approved'),
+  onStart: (_queueModel, { task }) => unless(task.options.approval === undefined || task.isApproved, () => 'it is not approved'),
 };
 
 /** Agents hold at most one task for each key of a queue. A task with `inOrder` starts only as the oldest of its key. */
 export const oneTaskPerKey: GateInvariant = {
   name: 'one-task-per-key',
-  onStart(book, { task: { queue, number, options } }) {
+  onStart(queueModel, { task: { queue, number, options } }) {
     if (options.key === undefined) return undefined;
-    const same = book.liveIn(queue, () => true).filter((other) => other.options.key === options.key);
+    const same = queueModel.liveIn(queue, () => true).filter((other) => other.options.key === options.key);
     const other = same.find((each) => isHeld(each.last.state) || (options.inOrder === true && each.number < number));
     return other && `${other.id} has the key ${options.key} too, and is ${other.last.state}`;
   },
@@ -37,23 +37,26 @@ export const oneTaskPerKey: GateInvariant = {
 /** A paused queue starts nothing, and agents hold at most `maxRunning` tasks of a queue. */
 export const withinRunning: GateInvariant = {
   name: 'within-running',
-  onStart(book, { task: { queue } }) {
-    const { isPaused, settings } = book.queue(queue);
+  onStart(queueModel, { task: { queue } }) {
+    const { isPaused, settings } = queueModel.queue(queue);
     if (isPaused) return `queue ${queue} is paused`;
     const { maxRunning } = settings;
-    return unless(maxRunning === undefined || book.liveIn(queue, isHeld).length < maxRunning, () => `${maxRunning} of ${queue} are held`);
+    return unless(
+      maxRunning === undefined || queueModel.liveIn(queue, isHeld).length < maxRunning,
+      () => `${maxRunning} of ${queue} are held`,
+    );
   },
 };
 
 /** In any span w of the log's time a queue starts at most burst + w / T tasks, while its rate stays the same. */
 export const withinRate: GateInvariant = {
   name: 'within-rate',
-  onStart: (book, start) => beyondRate(book, start, false),
+  onStart: (queueModel, start) => beyondRate(queueModel, start, false),
 };
 
 /** @param wasEmpty assumes that the bucket was empty when the rate was set. It may have been. */
-function beyondRate(book: Book, { task: { queue }, ts }: Start, wasEmpty: boolean): string | undefined {
-  const { settings, rate } = book.queue(queue);
+function beyondRate(queueModel: QueueModel, { task: { queue }, ts }: Start, wasEmpty: boolean): string | undefined {
+  const { settings, rate } = queueModel.queue(queue);
   if (settings.rate === undefined) return undefined;
   const { count, perMs, burst = Math.ceil((100 * count) / perMs) } = settings.rate;
   const intervalUs = Math.ceil((1000 * perMs) / count);
@@ -72,15 +75,15 @@ function beyondRate(book: Book, { task: { queue }, ts }: Start, wasEmpty: boolea
  */
 export const withinBudget: GateInvariant = {
   name: 'within-budget',
-  onStart: (book, { task: { queue }, ts }) =>
-    firstFlaw(book.accounts(queue, ts), ({ unit, limit, reserve, spent }) => {
-      const held = book.liveIn(queue, isHeld).length + 1;
+  onStart: (queueModel, { task: { queue }, ts }) =>
+    firstFlaw(queueModel.accounts(queue, ts), ({ unit, limit, reserve, spent }) => {
+      const held = queueModel.liveIn(queue, isHeld).length + 1;
       return unless(spent < limit && spent + reserve * held <= limit, () => `${spent} + ${reserve} * ${held} exceeds ${limit} of ${unit}`);
     }),
-  afterCommand: (book, { queues }) =>
+  afterCommand: (queueModel, { queues }) =>
     firstFlaw(queues.values(), ({ name, spent: counted, spentTs }) => {
-      const ts = Math.max(spentTs, book.queue(name).spent.ts);
-      return firstFlaw(book.accounts(name, ts), ({ unit, spent }) =>
+      const ts = Math.max(spentTs, queueModel.queue(name).spent.ts);
+      return firstFlaw(queueModel.accounts(name, ts), ({ unit, spent }) =>
         unless(spent === (counted.get(unit) ?? 0), () => `${name} has spent ${spent} of ${unit}, but counts ${counted.get(unit)}`),
       );
     }),
@@ -89,8 +92,8 @@ export const withinBudget: GateInvariant = {
 /** After 100 counted failures of a queue in a row, it starts one task each `trialMs` until one succeeds. */
 export const outagesAreWaitedOut: GateInvariant = {
   name: 'outages-are-waited-out',
-  onStart(book, { task: { queue }, ts }) {
-    const { trialTs = ts } = book.queue(queue).streak;
+  onStart(queueModel, { task: { queue }, ts }) {
+    const { trialTs = ts } = queueModel.queue(queue).streak;
     return unless(ts >= trialTs, () => `the next trial of ${queue} is due in ${trialTs - ts} ms`);
   },
 };
@@ -101,12 +104,12 @@ export const outagesAreWaitedOut: GateInvariant = {
  */
 export const breakersHold: WorkInvariant = {
   name: 'breakers-hold',
-  onStart(book, { task, ts }, agent) {
-    const trialTs = book.trialTsOf(agent, task) ?? ts;
+  onStart(queueModel, { task, ts }, agent) {
+    const trialTs = queueModel.trialTsOf(agent, task) ?? ts;
     return unless(ts >= trialTs, () => `its breaker is open for ${trialTs - ts} ms more`);
   },
-  afterCommand: (book, { registry }) =>
-    firstFlaw(book.agents, ([id, { streak }]) => {
+  afterCommand: (queueModel, { registry }) =>
+    firstFlaw(queueModel.agents, ([id, { streak }]) => {
       const trialTs = registry.get(id)?.breaker?.trialTs;
       return unless(
         trialTs === undefined || trialTs === streak.trialTs,
@@ -128,24 +131,34 @@ export const backupsRest: WorkInvariant = {
 /** At a start, the agent is up and holds fewer than `concurrency` tasks; for plain work, than `concurrency + ahead`. */
 export const onlyPlainWorkAhead: WorkInvariant = {
   name: 'only-plain-work-ahead',
-  onStart(book, { task }, agent) {
+  onStart(queueModel, { task }, agent) {
     const { agent: id, concurrency, ahead = 0 } = agent.registration;
-    const { settings, streak } = book.queue(task.queue);
-    const limits = [task.options.key, settings.maxRunning, settings.rate, settings.budget, streak.trialTs, book.trialTsOf(agent, task)];
+    const { settings, streak } = queueModel.queue(task.queue);
+    const limits = [
+      task.options.key,
+      settings.maxRunning,
+      settings.rate,
+      settings.budget,
+      streak.trialTs,
+      queueModel.trialTsOf(agent, task),
+    ];
     const most = limits.every((limit) => limit === undefined) ? concurrency + ahead : concurrency;
-    return unless(agent.state === 'up' && book.heldBy(id) < most, () => `it is ${agent.state}, and holds ${book.heldBy(id)} of ${most}`);
+    return unless(
+      agent.state === 'up' && queueModel.heldBy(id) < most,
+      () => `it is ${agent.state}, and holds ${queueModel.heldBy(id)} of ${most}`,
+    );
   },
 };
 
 const reasons: Partial<Record<GateName, GateInvariant['onStart']>> = {
-  after: (book, start) => predecessorsFirst.onStart(book, start),
-  approval: (book, start) => approvedFirst.onStart(book, start),
-  key: (book, start) => oneTaskPerKey.onStart(book, start),
-  paused: (book, start) => withinRunning.onStart(book, start),
-  running: (book, start) => withinRunning.onStart(book, start),
-  rate: (book, start) => beyondRate(book, start, true),
-  budget: (book, start) => withinBudget.onStart(book, start),
-  outage: (book, start) => outagesAreWaitedOut.onStart(book, start),
+  after: (queueModel, start) => predecessorsFirst.onStart(queueModel, start),
+  approval: (queueModel, start) => approvedFirst.onStart(queueModel, start),
+  key: (queueModel, start) => oneTaskPerKey.onStart(queueModel, start),
+  paused: (queueModel, start) => withinRunning.onStart(queueModel, start),
+  running: (queueModel, start) => withinRunning.onStart(queueModel, start),
+  rate: (queueModel, start) => beyondRate(queueModel, start, true),
+  budget: (queueModel, start) => withinBudget.onStart(queueModel, start),
+  outage: (queueModel, start) => outagesAreWaitedOut.onStart(queueModel, start),
 };
 
 /** See `due-on-time`, `batch-gates-match` and `races-end-rightly`. */
@@ -157,13 +170,13 @@ const judgedElsewhere: ReadonlySet<GateName> = new Set(['time', 'batch', 'batch-
  */
 export const closedForAReason: WorkInvariant = {
   name: 'closed-for-a-reason',
-  onState: (book, state) =>
-    firstFlaw(book.live, (task) => {
+  onState: (queueModel, state) =>
+    firstFlaw(queueModel.live, (task) => {
       const [stored, { ts }] = [state.tasks.get(task.id), state];
       if (stored?.state !== 'pending') return undefined;
       return firstFlaw(closedGates(state, stored, undefined, ts), (gate) =>
         unless(
-          judgedElsewhere.has(gate) || reasons[gate]?.(book, { task, ts }) !== undefined,
+          judgedElsewhere.has(gate) || reasons[gate]?.(queueModel, { task, ts }) !== undefined,
           () => `the gate ${gate} of ${task.id} is closed`,
         ),
       );

@@ -3,12 +3,12 @@ import { stepsCapability } from '../../../src/core/steps.ts';
 import type { CommandOf } from '../../../src/state/commands.ts';
 import { defaultSettings } from '../../../src/tasks/queues.ts';
 import { isHeld } from '../../../src/tasks/task.ts';
-import { type Book, type BookedAgent, type BookedTask, isRest } from './book.ts';
+import { type QueueModel, type ModelledAgent, type QueuedTask, isRest } from '../../model/queue-model.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The invariants of work that changes hands, each from the section of docs/guide/work.md that it names.
 
-const isAble = ({ registration }: Pick<BookedAgent, 'registration'>, { requires, swarm, queue }: BookedTask['terms']): boolean =>
+const isAble = ({ registration }: Pick<ModelledAgent, 'registration'>, { requires, swarm, queue }: QueuedTask['terms']): boolean =>
   (registration.queues?.includes(queue) ?? true) &&
   requires.every((need) => registration.capabilities.includes(need)) &&
   (swarm === undefined || registration.swarms.includes(swarm));
@@ -28,25 +28,25 @@ export function onlyAbleAgents(): WorkInvariant {
   const confined = new Set<AgentId>();
   return {
     name: 'only-able-agents',
-    onCommand(_book, command) {
+    onCommand(_queueModel, command) {
       if (command.op === 'ReleaseTask' && command.to !== undefined) passedTo.set(command.task, command.to);
       if (command.op === 'RetryTask' || command.op === 'RewindTask') passedTo.delete(command.task);
       return undefined;
     },
-    onEvent({ diaries, tasks }, event, command) {
+    onEvent({ stepModel, tasks }, event, command) {
       if (event.kind === 'task' && !tasks.has(event.task)) passedTo.delete(event.task);
       if (event.kind !== 'task' || event.ran === undefined) return undefined;
       const visit = `${event.task} ${event.ran.agent}`;
       const isGivenUp = isRest(command) || tasks.get(event.task)?.attempt.hasBegun === true;
       const isReleased = command.op === 'ReleaseTask' && command.to === undefined && command.begun !== false && isGivenUp;
-      if (diaries.of(event.task)?.checkpoint?.stay === true) {
+      if (stepModel.of(event.task)?.checkpoint?.stay === true) {
         if (event.reason === 'failed' && visits.has(visit)) passedTo.delete(event.task);
         else if (staysAfter.has(event.reason) || isReleased) passedTo.set(event.task, `agent:${event.ran.agent}`);
       }
       if (event.state !== 'succeeded') visits.add(visit);
       return undefined;
     },
-    onStart({ agents, seats, rests }, { task: { id, terms, diary }, ts }, agent) {
+    onStart({ agents, seats, rests }, { task: { id, terms, stepState }, ts }, agent) {
       const to = passedTo.get(id);
       const isName = to?.startsWith('agent:') === true;
       const needs = to === undefined || isName ? terms : { ...terms, requires: [...terms.requires, to] };
@@ -56,7 +56,7 @@ export function onlyAbleAgents(): WorkInvariant {
       if (named?.state !== 'up' || named === agent || !isAble(named, needs)) return undefined;
       if (ts < rests.of(named.registration).latestTs) return undefined;
       const { agent: name, role, group = '', capabilities } = named.registration;
-      if (diary.hasWritten && !capabilities.includes(stepsCapability)) return undefined;
+      if (stepState.hasWritten && !capabilities.includes(stepsCapability)) return undefined;
       if (terms.swarm === undefined && confined.has(name)) return undefined;
       return unless(role !== undefined && seats.get(group)?.holder !== name, () => `it was passed to ${name}`);
     },
@@ -74,7 +74,7 @@ export function onlyAbleAgents(): WorkInvariant {
 /** A task with `to` starts only at that agent, whatever became of its earlier attempts (docs/guide/agents.md). */
 export const onlyTheAddressee: WorkInvariant = {
   name: 'only-the-addressee',
-  onStart: (_book, { task: { options } }, { registration: { agent } }) =>
+  onStart: (_queueModel, { task: { options } }, { registration: { agent } }) =>
     unless((options.to ?? agent) === agent, () => `it is for ${options.to} alone`),
 };
 
@@ -82,7 +82,7 @@ type Checkpoint = Pick<CommandOf<'CheckpointTask'>, 'seq' | 'ref'>;
 
 /** Only the holder of a task or seat records a checkpoint. The newest one stays for the next holder ("Groups"). */
 export function checkpointsStay(): WorkInvariant {
-  const [ofTasks, ofSeats] = [new WeakMap<BookedTask, Checkpoint>(), new Map<string, Checkpoint>()];
+  const [ofTasks, ofSeats] = [new WeakMap<QueuedTask, Checkpoint>(), new Map<string, Checkpoint>()];
   const refusal = (next: Checkpoint & { readonly fence: number }, fence: number | undefined, last: Checkpoint | undefined) => {
     if (next.fence !== fence) return `checkpoint ${next.ref} has fence ${next.fence}, and the holder ${fence}`;
     return unless(last === undefined || next.seq > last.seq || next.ref === last.ref, () => `${next.ref} replaces ${last?.ref}`);
@@ -110,7 +110,7 @@ export function checkpointsStay(): WorkInvariant {
 }
 
 /**
- * A soft agent that thinks keeps a task that nothing else could use, and isn't marked down ("Which task is next").
+ * A silent soft agent keeps a task that nothing else could use, and isn't marked down ("Which task is next").
  *
  * A leader decides that by what it has applied. So only attempts with a checkpoint count: the simulated agents send one
  * after the leader has told them of the start.
@@ -118,26 +118,26 @@ export function checkpointsStay(): WorkInvariant {
 export function thinkersAreLeftAlone(): WorkInvariant {
   const begun = new Set<number>();
   /** Also those that have left: one may have asked just before. */
-  const everyone = new Map<AgentId, Pick<BookedAgent, 'registration'>>();
-  const mayBeWanted = (book: Book, { options, queue, terms, last }: BookedTask): boolean =>
+  const everyone = new Map<AgentId, Pick<ModelledAgent, 'registration'>>();
+  const mayBeWanted = (queueModel: QueueModel, { options, queue, terms, last }: QueuedTask): boolean =>
     options.key !== undefined ||
-    book.queue(queue).settings !== defaultSettings ||
+    queueModel.queue(queue).settings !== defaultSettings ||
     [...everyone].some(([id, other]) => id !== last.agent && isAble(other, terms));
   return {
     name: 'thinkers-are-left-alone',
-    onCommand(_book, command) {
+    onCommand(_queueModel, command) {
       if (command.op === 'RegisterAgent') everyone.set(command.agent, { registration: command });
       if (command.op === 'CheckpointTask') begun.add(command.fence);
       return undefined;
     },
-    onEvent(book, event, { op }) {
-      const task = event.kind === 'task' && (op === 'ExpireLeases' || op === 'AgentsDown') ? book.tasks.get(event.task) : undefined;
+    onEvent(queueModel, event, { op }) {
+      const task = event.kind === 'task' && (op === 'ExpireLeases' || op === 'AgentsDown') ? queueModel.tasks.get(event.task) : undefined;
       if (task?.last.state !== 'running' || task.last.agent === undefined || !begun.has(task.last.fence)) return undefined;
-      const holder = book.agents.get(task.last.agent);
+      const holder = queueModel.agents.get(task.last.agent);
       const isRight =
         holder?.registration.soft !== true ||
         (event.kind === 'task' && event.reason === 'drained') ||
-        (op === 'ExpireLeases' && mayBeWanted(book, task));
+        (op === 'ExpireLeases' && mayBeWanted(queueModel, task));
       return unless(isRight, () => `${op} took ${task.id} from ${task.last.agent}, which is soft`);
     },
   };

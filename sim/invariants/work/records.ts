@@ -3,7 +3,7 @@ import type { Submission } from '../../../src/state/work-fields.ts';
 import type { Rule } from '../../../src/tasks/rule.ts';
 import { isBroken } from '../../../src/registry/agent.ts';
 import { isHeld, isTerminal, isWaiting } from '../../../src/tasks/task.ts';
-import { type Book, type BookedTask, isAnswer, isReadmission, submissionsIn } from './book.ts';
+import { type QueueModel, type QueuedTask, isAnswer, isReadmission, submissionsIn, namedBy } from '../../model/queue-model.ts';
 import { firstFlaw, isIdleTick, unless, type WorkInvariant } from './work-invariant.ts';
 
 // The invariants of queues, graphs, seats, schedules and attempts, each from the section of docs/guide/work.md that it
@@ -15,12 +15,16 @@ import { firstFlaw, isIdleTick, unless, type WorkInvariant } from './work-invari
  */
 export const withinWaiting: WorkInvariant = {
   name: 'within-waiting',
-  onEvent(book, event, command) {
-    if (event.kind !== 'task' || book.tasks.has(event.task) || isReadmission(command)) return undefined;
-    const maxWaiting = (command.op === 'SpawnTasks' ? 2 : 1) * book.queue(event.queue).settings.maxWaiting;
-    return unless(book.liveIn(event.queue, isWaiting).length < maxWaiting, () => `${event.task} joins ${maxWaiting} in ${event.queue}`);
+  onEvent(queueModel, event, command) {
+    if (event.kind !== 'task' || queueModel.tasks.has(event.task) || isReadmission(command)) return undefined;
+    const maxWaiting = (command.op === 'SpawnTasks' ? 2 : 1) * queueModel.queue(event.queue).settings.maxWaiting;
+    return unless(
+      queueModel.liveIn(event.queue, isWaiting).length < maxWaiting,
+      () => `${event.task} joins ${maxWaiting} in ${event.queue}`,
+    );
   },
-  onState: (book, { tasks }) => firstFlaw(tasks, ({ id }) => unless(book.tasks.has(id), () => `${id} exists, but was not accepted`)),
+  onState: (queueModel, { tasks }) =>
+    firstFlaw(tasks, ({ id }) => unless(queueModel.tasks.has(id), () => `${id} exists, but was not accepted`)),
 };
 
 /**
@@ -31,11 +35,11 @@ export function withinIntake(): WorkInvariant {
   const taken = new Map<string, { readonly rate: string; readonly times: number[] }>();
   return {
     name: 'within-intake',
-    onEvent(book, event, command) {
-      if (event.kind !== 'queue' && (event.kind !== 'task' || book.tasks.has(event.task))) return undefined;
-      const { intake } = book.queue(event.queue).settings;
+    onEvent(queueModel, event, command) {
+      if (event.kind !== 'queue' && (event.kind !== 'task' || queueModel.tasks.has(event.task))) return undefined;
+      const { intake } = queueModel.queue(event.queue).settings;
       const [rate, known] = [JSON.stringify(intake ?? null), taken.get(event.queue)];
-      const times = known?.rate === rate && book.version >= 5 ? known.times : [];
+      const times = known?.rate === rate && queueModel.version >= 5 ? known.times : [];
       taken.set(event.queue, { rate, times });
       if (event.kind === 'queue' || intake === undefined || isReadmission(command)) return undefined;
       const count = times.push(event.ts);
@@ -56,7 +60,7 @@ export function withinIntake(): WorkInvariant {
  */
 export const oneHolderPerSeat: WorkInvariant = {
   name: 'one-holder-per-seat',
-  onCommand(_book, _command, effects) {
+  onCommand(_queueModel, _command, effects) {
     const lost = new Set(effects.flatMap((event) => (event.kind === 'agent' && event.state === 'down' ? [event.agent] : [])));
     return firstFlaw(effects, (event) =>
       event.kind === 'seat' && event.holder !== undefined && lost.has(event.holder) ? `${event.holder} is heir and lost` : undefined,
@@ -97,15 +101,15 @@ export const oneHolderPerSeat: WorkInvariant = {
  */
 export const blockedWhileClosed: WorkInvariant = {
   name: 'blocked-while-closed',
-  afterCommand: (book, state) => blockedWhileClosed.onState?.(book, state),
-  onState(book, { tasks }) {
+  afterCommand: (queueModel, state) => blockedWhileClosed.onState?.(queueModel, state),
+  onState(queueModel, { tasks }) {
     if (tasks.graph.due !== undefined) return undefined;
-    return firstFlaw(book.live, ({ id, last: { state }, waitsFor, options, isApproved, diary }) => {
-      if (diary.runners.length > 0) return undefined;
-      const failed = [...waitsFor].find((before) => isTerminal(book.tasks.get(before)?.last.state ?? 'blocked'));
+    return firstFlaw(queueModel.live, ({ id, last: { state }, waitsFor, options, isApproved, stepState }) => {
+      if (stepState.runners.length > 0) return undefined;
+      const failed = [...waitsFor].find((before) => isTerminal(queueModel.tasks.get(before)?.last.state ?? 'blocked'));
       if (failed !== undefined && options.afterFailure === 'cancel') return `${id} is ${state}, although ${failed} has failed`;
-      const isUnpaid = diary.isOverBudget && (state === 'pending' || state === 'blocked');
-      const isClosed = waitsFor.size > 0 || (options.approval !== undefined && !isApproved) || diary.wait !== undefined || isUnpaid;
+      const isUnpaid = stepState.isOverBudget && (state === 'pending' || state === 'blocked');
+      const isClosed = waitsFor.size > 0 || (options.approval !== undefined && !isApproved) || stepState.wait !== undefined || isUnpaid;
       return unless(isClosed === (state === 'blocked'), () => `${id} is ${state}, and its gates are ${isClosed ? 'closed' : 'open'}`);
     });
   },
@@ -114,10 +118,10 @@ export const blockedWhileClosed: WorkInvariant = {
 /** Every predecessor of an unfinished task exists, and is older than the task ("Gates"). */
 export const predecessorsStay: WorkInvariant = {
   name: 'predecessors-stay',
-  afterCommand: (book) =>
-    firstFlaw(book.live, ({ id, number, options: { after = [] } }) =>
+  afterCommand: (queueModel) =>
+    firstFlaw(queueModel.live, ({ id, number, options: { after = [] } }) =>
       firstFlaw(after, (before) =>
-        unless((book.tasks.get(before)?.number ?? number) < number, () => `${id} runs after the absent ${before}`),
+        unless((queueModel.tasks.get(before)?.number ?? number) < number, () => `${id} runs after the absent ${before}`),
       ),
     ),
 };
@@ -127,7 +131,7 @@ export function datesFireOnce(): WorkInvariant {
   const fired = new Set<string>();
   return {
     name: 'dates-fire-once',
-    onCommand(_book, command, effects) {
+    onCommand(_queueModel, command, effects) {
       if (command.op === 'DeleteSchedule') fired.clear();
       if (command.op !== 'FireSchedule') return undefined;
       const date = `${command.schedule} at ${command.dateTs ?? command.atTs}`;
@@ -143,7 +147,7 @@ export function pausedDatesPass(): WorkInvariant {
   const paused = new Set<string>();
   return {
     name: 'paused-dates-pass',
-    onCommand(_book, command, effects) {
+    onCommand(_queueModel, command, effects) {
       if (command.op === 'PauseSchedule') paused[command.paused ? 'add' : 'delete'](command.schedule);
       if (command.op === 'DeleteSchedule') paused.delete(command.schedule);
       if (command.op !== 'FireSchedule') return undefined;
@@ -159,7 +163,7 @@ export function datesDontOverlap(): WorkInvariant {
   const lastTasks = new Map<string, TaskId>();
   return {
     name: 'dates-dont-overlap',
-    onCommand(_book, command, effects) {
+    onCommand(_queueModel, command, effects) {
       // A date whose task is there already has no event, and that task becomes the last one.
       if (command.op === 'FireSchedule' && effects.length === 0) lastTasks.delete(command.schedule);
       if (command.op === 'PutSchedule') skipping[command.overlap === 'skip' ? 'add' : 'delete'](command.name);
@@ -182,7 +186,7 @@ export function noDateIsSkipped(): WorkInvariant {
   const nextTs = new Map<string, number | undefined>();
   return {
     name: 'no-date-is-skipped',
-    onCommand(_book, command) {
+    onCommand(_queueModel, command) {
       if (command.op === 'DeleteSchedule') nextTs.delete(command.schedule);
       if (command.op === 'PutSchedule' && !nextTs.has(command.name)) nextTs.set(command.name, command.nextTs);
       if (command.op !== 'FireSchedule') return undefined;
@@ -203,7 +207,7 @@ export function deadlinesHold(): WorkInvariant {
   let isNoneDue = false;
   return {
     name: 'deadlines-hold',
-    onCommand(_book, command, effects) {
+    onCommand(_queueModel, command, effects) {
       isNoneDue = isIdleTick(command, effects);
       return undefined;
     },
@@ -214,11 +218,11 @@ export function deadlinesHold(): WorkInvariant {
         const lateMs = ts - deadline.sinceTs - deadline.forMs;
         return unless(lateMs < (isHeld(state) ? 1000 : 0), () => `${id} is ${state} ${lateMs} ms after its deadline`);
       }),
-    onEvent({ tasks, diaries }, event, command) {
+    onEvent({ tasks, stepModel }, event, command) {
       if (event.kind !== 'task') return undefined;
       const { task: id, ts, reason } = event;
       const last = tasks.get(id)?.last;
-      const submission = diaries.owed.get(id)?.submission ?? submissionsIn(command).find(({ task }) => task === id);
+      const submission = stepModel.owed.get(id)?.submission ?? submissionsIn(command).find(({ task }) => task === id);
       const forMs = last === undefined ? submission?.deadlineMs : deadlines.get(id)?.forMs;
       if (last === undefined) deadlines.delete(id);
       if (forMs === undefined) return undefined;
@@ -234,23 +238,23 @@ export function deadlinesHold(): WorkInvariant {
  */
 export const countsMatch: WorkInvariant = {
   name: 'counts-match',
-  onState(book, { tasks, queues, registry, seats }) {
-    const live = [...book.live];
+  onState(queueModel, { tasks, queues, registry, seats }) {
+    const live = [...queueModel.live];
     const keyed = live.filter(({ options }) => options.key !== undefined).flatMap(({ id }) => tasks.get(id) ?? []);
-    const lineOf = (queue: string, key: string | undefined): readonly BookedTask[] =>
+    const lineOf = (queue: string, key: string | undefined): readonly QueuedTask[] =>
       live.filter((each) => each.queue === queue && each.options.key === key).toSorted((a, b) => a.number - b.number);
     const pairs: (readonly [what: string, counted: unknown, recounted: unknown])[] = [
       ['unfinished tasks', tasks.live, live.length],
       ['open breakers', registry.broken, [...registry.all()].filter((agent) => agent.state === 'up' && isBroken(agent)).length],
       ['names in after', tasks.graph.size, live.flatMap(namedBy).length],
       ...live.map(({ id, last }) => [`the state of ${id}`, tasks.get(id)?.state, last.state] as const),
-      ...[...book.agents.keys()].map((id) => [`the load of ${id}`, registry.get(id)?.load, book.heldBy(id)] as const),
-      ...[...book.seats].map(([group, { fence }]) => [`the fence of ${group}`, seats.get(group)?.fence, fence] as const),
+      ...[...queueModel.agents.keys()].map((id) => [`the load of ${id}`, registry.get(id)?.load, queueModel.heldBy(id)] as const),
+      ...[...queueModel.seats].map(([group, { fence }]) => [`the fence of ${group}`, seats.get(group)?.fence, fence] as const),
       ...[...queues.values()].flatMap(({ name, failures }) => [
-        [`waiting in ${name}`, tasks.of(name).waiting, book.liveIn(name, isWaiting).length] as const,
-        [`held in ${name}`, tasks.of(name).held, book.liveIn(name, isHeld).length] as const,
-        [`dead letters of ${name}`, tasks.of(name).dead.size, lettersIn(book, name).length] as const,
-        [`failures of ${name}`, failures?.count ?? 0, book.queue(name).streak.count] as const,
+        [`waiting in ${name}`, tasks.of(name).waiting, queueModel.liveIn(name, isWaiting).length] as const,
+        [`held in ${name}`, tasks.of(name).held, queueModel.liveIn(name, isHeld).length] as const,
+        [`dead letters of ${name}`, tasks.of(name).dead.size, lettersIn(queueModel, name).length] as const,
+        [`failures of ${name}`, failures?.count ?? 0, queueModel.queue(name).streak.count] as const,
       ]),
       ...keyed.flatMap((task) => {
         const line = lineOf(task.queue, task.extras?.key);
@@ -269,14 +273,15 @@ export const countsMatch: WorkInvariant = {
 /** A task goes to a target of the first rule that fits, and to an open one if it has no key ("Rules"). */
 export const routedByTheRules: WorkInvariant = {
   name: 'routed-by-the-rules',
-  onCommand: (book, command, effects) =>
+  onCommand: (queueModel, command, effects) =>
     firstFlaw(submissionsIn(command), (submission) => {
       const event = effects.find((each) => each.kind === 'task' && each.task === submission.task);
       if (event?.kind !== 'task') return undefined;
-      const to = submission.queue ?? book.rules.find((rule) => fits(rule, submission))?.to ?? 'default';
+      const to = submission.queue ?? queueModel.rules.find((rule) => fits(rule, submission))?.to ?? 'default';
       const targets = typeof to === 'string' ? [to] : to.map(({ queue }) => queue);
-      const hasRoom = (queue: string): boolean => book.liveIn(queue, isWaiting).length < book.queue(queue).settings.maxWaiting;
-      const open = submission.options?.key === undefined ? targets.filter((queue) => !book.queue(queue).isPaused && hasRoom(queue)) : [];
+      const hasRoom = (queue: string): boolean => queueModel.liveIn(queue, isWaiting).length < queueModel.queue(queue).settings.maxWaiting;
+      const open =
+        submission.options?.key === undefined ? targets.filter((queue) => !queueModel.queue(queue).isPaused && hasRoom(queue)) : [];
       const right = open.length > 0 ? open : targets;
       return unless(right.includes(event.queue), () => `${event.task} went to ${event.queue}, and not to ${right.join(' or ')}`);
     }),
@@ -287,9 +292,9 @@ export function oneQueuePerKey(): WorkInvariant {
   const queues = new WeakMap<Rule, Map<string, string>>();
   return {
     name: 'one-queue-per-key',
-    onCommand: (book, command, effects) =>
+    onCommand: (queueModel, command, effects) =>
       firstFlaw(submissionsIn(command), (submission) => {
-        const [rule, key] = [book.rules.find((each) => fits(each, submission)), submission.options?.key];
+        const [rule, key] = [queueModel.rules.find((each) => fits(each, submission)), submission.options?.key];
         const event = effects.find((each) => each.kind === 'task' && each.task === submission.task);
         if (event?.kind !== 'task' || submission.queue !== undefined || rule === undefined || key === undefined) return undefined;
         const byKey = queues.get(rule) ?? new Map<string, string>();
@@ -323,12 +328,8 @@ export const onlyBegunAttemptsCount: WorkInvariant = {
   },
 };
 
-/** The tasks that an unfinished one keeps from removal: its predecessors, and the ancestor with its budget. */
-export const namedBy = ({ id, options: { after = [] }, diary: { payer } }: BookedTask): readonly TaskId[] =>
-  payer === undefined || payer.id === id ? after : [...after, payer.id];
-
 /** The dead tasks of a queue that no unfinished task names. */
-function lettersIn({ tasks, live }: Book, queue: string): readonly BookedTask[] {
+function lettersIn({ tasks, live }: QueueModel, queue: string): readonly QueuedTask[] {
   const named = new Set([...live].flatMap(namedBy));
   return [...tasks.values()].filter((task) => task.queue === queue && task.last.state === 'dead' && !named.has(task.id));
 }
@@ -338,18 +339,18 @@ function lettersIn({ tasks, live }: Book, queue: string): readonly BookedTask[] 
  */
 export const deadLettersStay: WorkInvariant = {
   name: 'dead-letters-stay',
-  onEvent(book, event, command) {
+  onEvent(queueModel, event, command) {
     if (event.kind !== 'queue' || event.change !== 'dropped' || command.op === 'PurgeTask') return undefined;
-    const letters = lettersIn(book, event.queue);
+    const letters = lettersIn(queueModel, event.queue);
     const diedTs = letters.find(({ id }) => id === event.task)?.last.ts;
     // A task that others name is a matter for `predecessors-stay`.
     if (diedTs === undefined) return undefined;
-    const { keep, forMs } = book.queue(event.queue).settings.dead;
+    const { keep, forMs } = queueModel.queue(event.queue).settings.dead;
     const isDue = event.ts >= diedTs + forMs || (letters.length > keep && letters.every(({ last }) => last.ts >= diedTs));
     return unless(isDue, () => `${event.task} was dropped after ${event.ts - diedTs} ms, as one of ${letters.length}`);
   },
-  onState: (book, { tasks }) =>
-    firstFlaw(book.tasks.values(), ({ id, last }) =>
+  onState: (queueModel, { tasks }) =>
+    firstFlaw(queueModel.tasks.values(), ({ id, last }) =>
       unless(last.state !== 'dead' || tasks.get(id) !== undefined, () => `the dead ${id} is gone without an event`),
     ),
 };

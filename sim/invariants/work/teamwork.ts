@@ -1,12 +1,12 @@
 import { matches } from '../../../src/core/glob.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
-import type { Book } from './book.ts';
+import type { QueueModel } from '../../model/queue-model.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
 // Invariants of messages, reservations and the handle key. Each keeps its own account.
 
-interface BookedReservation {
+interface ModelledReservation {
   readonly agent: string;
   readonly path: string;
   readonly isShared: boolean;
@@ -14,8 +14,8 @@ interface BookedReservation {
   readonly untilTs: number;
 }
 
-/** Books an event, and returns the reservation that it has granted or renewed. */
-function bookReservation(all: Map<number, BookedReservation>, event: StateEvent, command: Command): BookedReservation | undefined {
+/** Notes an event, and returns the reservation that it has granted or renewed. */
+function noteReservation(all: Map<number, ModelledReservation>, event: StateEvent, command: Command): ModelledReservation | undefined {
   if (event.kind !== 'reservation') return undefined;
   const { agent, path, fence, change, ts } = event;
   if (command.op === 'ReservePaths' && (change === 'granted' || change === 'renewed'))
@@ -29,12 +29,12 @@ const overlap = (a: string, b: string): boolean => matches(a, b.replace('*', 'x'
 
 /** No two agents hold one file, unless both share it. Each new reservation has the highest fence so far. */
 export function oneAgentPerFile(): WorkInvariant {
-  const all = new Map<number, BookedReservation>();
+  const all = new Map<number, ModelledReservation>();
   let highest = 0;
   return {
     name: 'one-agent-per-file',
-    onEvent(_book, event, command) {
-      const own = bookReservation(all, event, command);
+    onEvent(_queueModel, event, command) {
+      const own = noteReservation(all, event, command);
       if (own === undefined || event.kind !== 'reservation') return undefined;
       if (event.change === 'granted' && event.fence <= highest) return `${own.path} got the fence ${event.fence} after ${highest}`;
       highest = Math.max(highest, event.fence);
@@ -50,17 +50,17 @@ export function oneAgentPerFile(): WorkInvariant {
 
 /** A reservation lasts for its time and for as long as the registration of its agent, and no longer. */
 export function reservationsEndInTime(): WorkInvariant {
-  const all = new Map<number, BookedReservation>();
+  const all = new Map<number, ModelledReservation>();
   let isTick = false;
   return {
     name: 'reservations-end-in-time',
-    onCommand(_book, { op }) {
+    onCommand(_queueModel, { op }) {
       isTick = op === 'Tick';
       return undefined;
     },
-    onEvent(_book, event, command) {
+    onEvent(_queueModel, event, command) {
       const expired = event.kind === 'reservation' && event.change === 'expired' ? all.get(event.fence) : undefined;
-      bookReservation(all, event, command);
+      noteReservation(all, event, command);
       return unless(expired === undefined || expired.untilTs <= event.ts, () => `${expired?.path} expired before its time`);
     },
     afterCommand: ({ agents }, { ts }) =>
@@ -69,15 +69,15 @@ export function reservationsEndInTime(): WorkInvariant {
         if (!isThere) return `${agent} is lost, but holds ${path}`;
         return unless(!isTick || untilTs > ts, () => `${agent} holds ${path} beyond its time`);
       }),
-    onState(_book, { reservations }) {
+    onState(_queueModel, { reservations }) {
       const found = reservations.all().map(({ fence, agent, path, isShared, untilTs }) => [fence, agent, path, isShared, untilTs]);
-      const booked = [...all].map(([fence, { agent, path, isShared, untilTs }]) => [fence, agent, path, isShared, untilTs]);
-      return unless(found.join() === booked.join(), () => `the state has the reservations ${found.join(' ')}, not ${booked.join(' ')}`);
+      const expected = [...all].map(([fence, { agent, path, isShared, untilTs }]) => [fence, agent, path, isShared, untilTs]);
+      return unless(found.join() === expected.join(), () => `the state has the reservations ${found.join(' ')}, not ${expected.join(' ')}`);
     },
   };
 }
 
-function recipientsOf({ agents }: Book, { kind, to, from }: CommandOf<'SendMessage'>): readonly string[] {
+function recipientsOf({ agents }: QueueModel, { kind, to, from }: CommandOf<'SendMessage'>): readonly string[] {
   if (kind === 'agent') return [to];
   return [...agents].flatMap(([id, { registration }]) => (id !== from && registration.swarms.includes(to) ? [id] : []));
 }
@@ -89,17 +89,17 @@ export function messagesWait(): WorkInvariant {
   let last: Command | undefined;
   return {
     name: 'messages-wait',
-    onCommand(_book, command) {
+    onCommand(_queueModel, command) {
       last = command;
       return undefined;
     },
-    afterCommand(book, { index }) {
+    afterCommand(queueModel, { index }) {
       if (last?.op === 'ReadMessages') {
         const [{ upTo }, { unread, dropped }] = [last, mailboxOf(last.agent)];
         const left = unread.filter(({ number }) => number > upTo);
         mailboxes.set(last.agent, { unread: left, dropped: left.length < unread.length ? 0 : dropped });
       } else if (last?.op === 'SendMessage') {
-        for (const agent of recipientsOf(book, last)) {
+        for (const agent of recipientsOf(queueModel, last)) {
           const { unread, dropped } = mailboxOf(agent);
           const more = [...unread, { number: index, text: last.text }];
           mailboxes.set(agent, { unread: more.slice(-100), dropped: dropped + Number(more.length > 100) });
@@ -110,9 +110,12 @@ export function messagesWait(): WorkInvariant {
     onState: ({ agents }, { messages }) =>
       firstFlaw(agents.keys(), (agent) => {
         const unread = messages.unreadOf(agent).map(({ number, text }) => ({ number, text }));
-        const [found, booked] = [{ unread, dropped: messages.mailboxOf(agent).dropped }, mailboxOf(agent)];
-        const told = (mailbox: typeof booked): string => `${mailbox.unread.length} unread and ${mailbox.dropped} dropped`;
-        return unless(JSON.stringify(found) === JSON.stringify(booked), () => `${agent} has ${told(found)} in place of ${told(booked)}`);
+        const [found, expected] = [{ unread, dropped: messages.mailboxOf(agent).dropped }, mailboxOf(agent)];
+        const told = (mailbox: typeof expected): string => `${mailbox.unread.length} unread and ${mailbox.dropped} dropped`;
+        return unless(
+          JSON.stringify(found) === JSON.stringify(expected),
+          () => `${agent} has ${told(found)} in place of ${told(expected)}`,
+        );
       }),
   };
 }
@@ -122,11 +125,11 @@ export function oneHandleKey(): WorkInvariant {
   let first: string | undefined;
   return {
     name: 'one-handle-key',
-    onCommand(_book, command) {
+    onCommand(_queueModel, command) {
       if (command.op === 'PutHandleKey') first ??= command.hex;
       return undefined;
     },
-    onState(_book, { handleKey = [] }) {
+    onState(_queueModel, { handleKey = [] }) {
       const found = Array.from(handleKey, (byte) => byte.toString(16).padStart(2, '0')).join('');
       return unless(found === (first ?? ''), () => 'the handle key is not the first that a leader proposed');
     },

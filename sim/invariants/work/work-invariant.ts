@@ -1,31 +1,31 @@
 import type { Command } from '../../../src/state/commands.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
-import type { Book, BookedAgent, BookedTask } from './book.ts';
+import type { QueueModel, ModelledAgent, QueuedTask } from '../../model/queue-model.ts';
 
 /** A task that starts, or could start, at the log's time `ts`. */
 export interface Start {
-  readonly task: BookedTask;
+  readonly task: QueuedTask;
   readonly ts: number;
 }
 
 /** A property of queues, gates or groups. Each hook returns what is wrong, or undefined. */
 export interface WorkInvariant {
   readonly name: string;
-  /** An accepted command; the book doesn't have it yet. */
-  onCommand?(book: Book, command: Command, effects: readonly StateEvent[], ts: number): string | undefined;
-  /** An event; the book has all earlier ones. */
-  onEvent?(book: Book, event: StateEvent, command: Command): string | undefined;
-  /** An assignment; the book doesn't have it yet. */
-  onStart?(book: Book, start: Start, agent: BookedAgent): string | undefined;
-  /** The book has this event too. */
-  afterEvent?(book: Book, event: StateEvent, command: Command): string | undefined;
-  /** The book has the command and all its events. */
-  afterCommand?(book: Book, state: ClusterState): string | undefined;
-  /** Compares a state with the book. Called from time to time, also with a copy that was restored from its snapshot. */
-  onState?(book: Book, state: ClusterState): string | undefined;
+  /** An accepted command; the model doesn't have it yet. */
+  onCommand?(queueModel: QueueModel, command: Command, effects: readonly StateEvent[], ts: number): string | undefined;
+  /** An event; the model has all earlier ones. */
+  onEvent?(queueModel: QueueModel, event: StateEvent, command: Command): string | undefined;
+  /** An assignment; the model doesn't have it yet. */
+  onStart?(queueModel: QueueModel, start: Start, agent: ModelledAgent): string | undefined;
+  /** The model has this event too. */
+  afterEvent?(queueModel: QueueModel, event: StateEvent, command: Command): string | undefined;
+  /** The model has the command and all its events. */
+  afterCommand?(queueModel: QueueModel, state: ClusterState): string | undefined;
+  /** Compares a state with the model. Called from time to time, also with a copy restored from its snapshot. */
+  onState?(queueModel: QueueModel, state: ClusterState): string | undefined;
   /** Called with such a copy only, which it may change. */
-  onCopy?(book: Book, state: ClusterState): string | undefined;
+  onCopy?(queueModel: QueueModel, state: ClusterState): string | undefined;
 }
 
 /** The first thing that is wrong with one of the items. */

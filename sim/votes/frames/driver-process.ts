@@ -193,7 +193,7 @@ export class DriverProcess {
   }
 
   /** Casts its ballot in the vote, once it has an opinion and knows the vote. */
-  opine(id: string, options: readonly string[]): void {
+  castBallots(id: string, options: readonly string[]): void {
     const { opinion, queue } = this.#parts;
     if (opinion === undefined || opinion.atMs * 1000 > queue.nowUs || this.#cast.has(id)) return;
     const option = options[(this.#starts === 1 ? opinion.choices : opinion.later)[0] ?? 0];

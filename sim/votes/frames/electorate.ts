@@ -10,7 +10,7 @@ import type { Notary, Outcome, Value } from '../../../src/byzantine/ballots/witn
 import { defined } from '../../../src/core/assert.ts';
 import { nodeHashes, type SigningKey, signingKey, verifySignature } from '../../../src/crypto/node.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
-import type { Forge } from '../seals.ts';
+import type { Forge } from '../light-notary.ts';
 
 /** N members with real identities, the same in every run. The simulated world can sign for any of them. */
 export class Electorate implements Forge {

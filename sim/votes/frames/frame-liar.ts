@@ -16,8 +16,8 @@ import type { Random } from '../../../src/core/random.ts';
 import { createAgreementKey, nodeHashes } from '../../../src/crypto/node.ts';
 import { Liar } from '../liar.ts';
 import type { Electorate } from './electorate.ts';
-import type { Watcher } from './watcher.ts';
-import { recordsIn } from './watcher.ts';
+import type { FrameObserver } from './frame-observer.ts';
+import { recordsIn } from './frame-observer.ts';
 
 /** A frame in transit from the liar. */
 export interface Attack {
@@ -33,7 +33,7 @@ export interface FrameLiarParts {
   readonly member: MemberIndex;
   readonly electorate: Electorate;
   readonly random: Random;
-  readonly watcher: Watcher;
+  readonly observer: FrameObserver;
   /** Returns the epoch that a member is in. */
   readonly epochOf: (member: MemberIndex) => number;
 }
@@ -56,13 +56,13 @@ export class FrameLiar {
   readonly #parts: FrameLiarParts;
   readonly #configuration: EpochConfiguration;
   /** Authenticators by epoch, all with the same key. */
-  readonly #voices: readonly Authenticator[];
+  readonly #authenticators: readonly Authenticator[];
   /** Authenticator of an epoch that doesn't exist. */
   readonly #foreign: Authenticator;
   readonly #believers: ReadonlySet<MemberIndex>;
   /** Members that get no payloads from it. */
   readonly #starved: ReadonlySet<MemberIndex>;
-  readonly #brains = new Map<ProposalId, Liar>();
+  readonly #liarsByVote = new Map<ProposalId, Liar>();
   /** Frames that honest members sent, with their receivers. */
   readonly #heard: { readonly from: MemberIndex; readonly to: MemberIndex; readonly frame: Uint8Array }[] = [];
   readonly #said: Uint8Array[] = [];
@@ -76,7 +76,9 @@ export class FrameLiar {
     this.#configuration = configuration;
     const options = { hashes, verify, sign: electorate.keyOf(member).sign, self: member, boot: later };
     const ownKey = { key: createAgreementKey(), generation: later };
-    this.#voices = [0, 1, 2].map((epoch) => new Authenticator({ ...options, configuration: electorate.configurationOf(epoch), ownKey }));
+    this.#authenticators = [0, 1, 2].map(
+      (epoch) => new Authenticator({ ...options, configuration: electorate.configurationOf(epoch), ownKey }),
+    );
     this.#foreign = new Authenticator({ ...options, configuration: { ...configuration, epoch: 99 }, ownKey });
     const some = (): Set<MemberIndex> => new Set(this.#others.filter(() => random.below(2) === 0));
     this.#believers = some();
@@ -95,7 +97,7 @@ export class FrameLiar {
   /** Called with every frame that an honest member sends, to any receiver. */
   hear(from: MemberIndex, to: MemberIndex, frame: Uint8Array): void {
     if (isAnnouncement(frame)) {
-      for (const voice of this.#voices) voice.learn(frame, 0);
+      for (const authenticator of this.#authenticators) authenticator.learn(frame, 0);
       this.#foreign.learn(frame, 0);
       return;
     }
@@ -109,7 +111,7 @@ export class FrameLiar {
    *
    * @param mayOpen true if they may include new votes.
    */
-  mischief(mayOpen: boolean): Attack[] {
+  extraLies(mayOpen: boolean): Attack[] {
     const to = this.#pick(this.#others) ?? 0;
     // In each epoch it first announces its key. Otherwise short runs would end before any member takes its frames.
     const isUnheard = this.#announcements < minAnnouncements * (1 + this.#parts.epochOf(to));
@@ -163,8 +165,8 @@ export class FrameLiar {
 
   /** Returns the authenticator of the member's epoch, or of a random one. */
   #voiceFor(member: MemberIndex): Authenticator {
-    const epoch = this.#below(8) === 0 ? this.#below(this.#voices.length) : this.#parts.epochOf(member);
-    return defined(this.#voices[epoch], 'it has a voice for every epoch');
+    const epoch = this.#below(8) === 0 ? this.#below(this.#authenticators.length) : this.#parts.epochOf(member);
+    return defined(this.#authenticators[epoch], 'it has an authenticator for every epoch');
   }
 
   get #others(): MemberIndex[] {
@@ -173,17 +175,17 @@ export class FrameLiar {
 
   /** Sends a lie about one of the votes. */
   #lie(): Attack[] {
-    const { electorate, watcher, member, random } = this.#parts;
-    const [id, vote] = this.#pick([...watcher.votes]) ?? [];
+    const { electorate, observer, member, random } = this.#parts;
+    const [id, vote] = this.#pick([...observer.votes]) ?? [];
     if (id === undefined || vote === undefined) return [];
-    let brain = this.#brains.get(id);
-    if (brain === undefined) {
+    let liar = this.#liarsByVote.get(id);
+    if (liar === undefined) {
       const firstLeader = Number.parseInt(id.slice(0, 8), 16);
-      const sight = () => ({ statements: vote.statements, ballots: [...vote.ballots.values()] });
-      brain = new Liar({ member, motion: vote.motion, firstLeader, random, seals: electorate, sight });
-      this.#brains.set(id, brain);
+      const overheard = () => ({ statements: vote.statements, ballots: [...vote.ballots.values()] });
+      liar = new Liar({ member, motion: vote.motion, firstLeader, random, notary: electorate, overheard });
+      this.#liarsByVote.set(id, liar);
     }
-    return brain.mischief().flatMap(({ to, message }) => {
+    return liar.extraLies().flatMap(({ to, message }) => {
       if (to === member) return [];
       return this.#say(to, [message.type === 'statement' || message.type === 'want' ? { ...message, proposal: id } : message]);
     });
@@ -232,8 +234,8 @@ export class FrameLiar {
   }
 
   #everybody(records: (vote: SignedProposal) => FrameRecord[]): Attack[] {
-    const { watcher } = this.#parts;
-    const vote = this.#pick(watcher.proposals);
+    const { observer } = this.#parts;
+    const vote = this.#pick(observer.proposals);
     return vote === undefined ? [] : this.#sayAll(records(vote));
   }
 
@@ -306,8 +308,8 @@ export class FrameLiar {
 
   /** Sends a question, or a payload that was not requested. */
   #anything(): FrameRecord {
-    const { watcher } = this.#parts;
-    const vote = this.#pick(watcher.proposals);
+    const { observer } = this.#parts;
+    const vote = this.#pick(observer.proposals);
     if (vote === undefined || this.#below(4) === 0) return { type: 'blob', bytes: new Uint8Array(this.#below(64)) };
     return { type: 'get', digest: this.#below(2) === 0 ? vote.id : (vote.proposal.items[0]?.payloadDigest ?? vote.id) };
   }

@@ -16,7 +16,7 @@ import { Electorate } from './electorate.ts';
 import { type Attack, FrameLiar } from './frame-liar.ts';
 import { checkJournalFuture } from './journal-future.ts';
 import { StoredVoteDisk, VoteDisk } from './vote-disk.ts';
-import { epochOf, recordsIn, Watcher } from './watcher.ts';
+import { epochOf, recordsIn, FrameObserver } from './frame-observer.ts';
 
 const electorates = new Map<number, Electorate>();
 
@@ -28,7 +28,7 @@ function electorateOf(n: number): Electorate {
 }
 
 const optionNames = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
-const opineEveryMs = 20;
+const ballotsEveryMs = 20;
 const seekEveryMs = 200;
 const repeatEveryMs = 500;
 /** Calm time after which every message in flight has arrived. */
@@ -44,7 +44,7 @@ const maxEpochLagMs = 300;
 export class FrameWorld implements DriverListener {
   readonly queue = new EventQueue();
   readonly trace: Trace;
-  readonly watcher: Watcher;
+  readonly observer: FrameObserver;
   readonly counts: VoteCounts = { messages: 0, lost: 0, crashes: 0, writes: 0, evidence: 0 };
   readonly #plan: VotePlan;
   readonly #random: Random;
@@ -69,7 +69,7 @@ export class FrameWorld implements DriverListener {
     this.#electorate = electorateOf(n);
     this.trace = new Trace(() => this.queue.nowUs, { onLine });
     const liars = [...lies.keys()].filter((member) => lies[member] !== undefined);
-    this.watcher = new Watcher(this.#electorate, new Set(liars));
+    this.observer = new FrameObserver(this.#electorate, new Set(liars));
     this.#epochs = Math.max(0, random.below(5) - 2);
     this.#reach = plan.rounds[0]?.reach ?? plan.calmReach;
     const parts = { electorate: this.#electorate, queue: this.queue, random, listener: this };
@@ -90,7 +90,7 @@ export class FrameWorld implements DriverListener {
           member,
           electorate: this.#electorate,
           random,
-          watcher: this.watcher,
+          observer: this.observer,
           epochOf: (of) => this.#processes[of]?.votes?.configuration.epoch ?? 0,
         }),
       );
@@ -112,10 +112,10 @@ export class FrameWorld implements DriverListener {
       for (const process of this.#processes) this.#at(atMs + this.#random.below(maxEpochLagMs), () => process.enter(epoch));
     }
     for (const { member, atMs, downMs } of crashes) this.#at(atMs, () => this.#crash(member, downMs));
-    for (const [member, liar] of this.#liars) this.#doMischief(member, liar);
+    for (const [member, liar] of this.#liars) this.#sendExtraLies(member, liar);
     const voters = this.#processes.filter(({ member }) => lies[member] !== 'silent');
     for (let vote = 0; vote <= this.#random.below(2); vote++) this.#open(voters[this.#random.below(voters.length)], vote);
-    this.#opine();
+    this.#castBallots();
     while (this.queue.step(untilMs * 1000));
   }
 
@@ -140,15 +140,15 @@ export class FrameWorld implements DriverListener {
 
   /** The outcome of the first vote that was decided. */
   get outcome(): Outcome | undefined {
-    return [...this.watcher.votes.values()].map(({ checks }) => checks.outcome).find((outcome) => outcome !== undefined);
+    return [...this.observer.votes.values()].map(({ checks }) => checks.outcome).find((outcome) => outcome !== undefined);
   }
 
   get evidence(): ReadonlySet<string> {
-    return this.watcher.evidence;
+    return this.observer.evidence;
   }
 
   get highestView(): number {
-    const views = [...this.watcher.votes.values()].flatMap(({ statements }) => statements.map((statement) => statement?.view ?? 0));
+    const views = [...this.observer.votes.values()].flatMap(({ statements }) => statements.map((statement) => statement?.view ?? 0));
     return Math.max(0, ...views);
   }
 
@@ -156,7 +156,7 @@ export class FrameWorld implements DriverListener {
     const { member } = process;
     const receiver = this.#memberOf(to);
     const lie = this.#plan.lies[member];
-    if (lie === undefined) this.watcher.onSent(member, frame);
+    if (lie === undefined) this.observer.onSent(member, frame);
     if (process.hasLostStore) {
       const said = recordsIn(frame, this.#plan.n).find(({ type }) => type === 'statement' || type === 'ballot' || type === 'expiry');
       hold(said === undefined, 'forgotten-never-votes', () => `member ${member} has lost its disk, but sends a ${said?.type}`);
@@ -170,7 +170,7 @@ export class FrameWorld implements DriverListener {
     this.counts.writes++;
     this.trace.event('save', process.index);
     if (this.#plan.lies[process.member] !== undefined) return;
-    this.counts.evidence += this.watcher.onSaved(process.member, process.disk.records);
+    this.counts.evidence += this.observer.onSaved(process.member, process.disk.records);
   }
 
   isReachable(process: DriverProcess, node: NodeId): boolean {
@@ -180,7 +180,7 @@ export class FrameWorld implements DriverListener {
 
   get #isOver(): boolean {
     return (
-      this.watcher.isOver(this.#honest.map(({ member }) => member)) &&
+      this.observer.isOver(this.#honest.map(({ member }) => member)) &&
       [...this.#opened].every(([id, by]) => this.#isCertified(id, by)) &&
       !this.#processes.some((process) => this.#awaitsOutcome(process))
     );
@@ -276,11 +276,11 @@ export class FrameWorld implements DriverListener {
     } else process.disk.goBack(this.#random);
   }
 
-  #doMischief(member: MemberIndex, liar: FrameLiar): void {
+  #sendExtraLies(member: MemberIndex, liar: FrameLiar): void {
     this.queue.after((5 + this.#random.below(this.#isCalm ? 400 : 60)) * 1000, () => {
       const process = this.#processes[member];
-      if (process !== undefined) for (const attack of liar.mischief(!this.#isCalm)) this.#carry(process, attack);
-      this.#doMischief(member, liar);
+      if (process !== undefined) for (const attack of liar.extraLies(!this.#isCalm)) this.#carry(process, attack);
+      this.#sendExtraLies(member, liar);
     });
   }
 
@@ -331,11 +331,11 @@ export class FrameWorld implements DriverListener {
     this.queue.after(seekEveryMs * 1000, () => this.#seek());
   }
 
-  #opine(): void {
-    this.queue.after(opineEveryMs * 1000, () => {
+  #castBallots(): void {
+    this.queue.after(ballotsEveryMs * 1000, () => {
       for (const process of this.#processes)
-        for (const { id, options } of process.votes?.list(process.votes.counters.open) ?? []) process.opine(id, options);
-      this.#opine();
+        for (const { id, options } of process.votes?.list(process.votes.counters.open) ?? []) process.castBallots(id, options);
+      this.#castBallots();
     });
   }
 

@@ -39,9 +39,9 @@ export class Agreement implements VoteInvariant {
     this.#isSame(`member ${member} has a certificate of`, attestation.outcome);
   }
 
-  #isSame(deed: string, outcome: Outcome): void {
+  #isSame(applied: string, outcome: Outcome): void {
     const first = (this.#outcome ??= outcome);
-    hold(toHex(first) === toHex(outcome), this.name, () => `${deed} ${outcome.join()}, another ${first.join()}`);
+    hold(toHex(first) === toHex(outcome), this.name, () => `${applied} ${outcome.join()}, another ${first.join()}`);
   }
 }
 

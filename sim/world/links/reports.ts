@@ -22,8 +22,8 @@ export function checkView(node: Assembly, network: TrueNetwork): void {
     const row = rows.find((each) => each.node === nameOf(peer) && each.fresh);
     expect(node, `the row of ${peer}`, listed(row?.hears), listed(heard.map(nameOf)));
     expect(node, `that ${peer} may lead`, protocol.mayLead(peer), network.isMajority(heard));
-    const mates = new Set(cliques.filter((clique) => clique.includes(peer)).flat());
-    expect(node, `the nodes in cliques with ${peer}`, listed([...mates]), listed(network.around(peer)));
+    const cliquePeers = new Set(cliques.filter((clique) => clique.includes(peer)).flat());
+    expect(node, `the nodes in cliques with ${peer}`, listed([...cliquePeers]), listed(network.around(peer)));
   }
   expect(node, 'its side', listed(protocol.view?.sides[0]), listed(side));
   expect(node, 'raftOk', raftOk, network.hasCentre(side));

@@ -18,19 +18,19 @@ const failureOf = async (promise: Promise<unknown>): Promise<QuorateError> => {
 
 describe('client: a call where a node cannot serve', () => {
   /** A node's response to every request: a rejection, an answer, a closed connection, or silence. */
-  type Manner = FailureCode | 'ok' | 'break' | 'silent';
+  type AttackKind = FailureCode | 'ok' | 'break' | 'silent';
   const calls: Record<string, (client: QuorateClient) => Promise<unknown>> = {
     write: (client) => client.kv.put('k', 'v'),
     read: (client) => client.kv.get('k'),
   };
 
-  function behave(node: MemoryNode, manner: Manner): void {
+  function behave(node: MemoryNode, manner: AttackKind): void {
     node.isSilent = manner === 'silent';
     node.breaks = manner === 'break';
     node.refusal = manner === 'ok' || manner === 'silent' || manner === 'break' ? undefined : manner;
   }
 
-  async function outcome(call: string, ...manners: Manner[]): Promise<string> {
+  async function outcome(call: string, ...manners: AttackKind[]): Promise<string> {
     const cluster = new MemoryCluster(manners.length);
     const client = cluster.client();
     for (const [i, node] of cluster.nodes.entries()) behave(node, manners[i] ?? 'ok');
@@ -81,7 +81,7 @@ describe('client: a call where a node cannot serve', () => {
     it(`${call}: passes a refusing node again after a node that served for a while has begun to refuse`, async () => {
       const cluster = new MemoryCluster(3);
       const client = cluster.client();
-      const attempt = (...manners: Manner[]): Promise<string> => {
+      const attempt = (...manners: AttackKind[]): Promise<string> => {
         for (const [i, node] of cluster.nodes.entries()) behave(node, manners[i] ?? 'ok');
         return cluster.outcome(Promise.resolve(calls[call]?.(client)).then(() => 'ok', codeOf));
       };

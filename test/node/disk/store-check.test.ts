@@ -61,7 +61,7 @@ describe('node: a damaged store', () => {
   it('of two nodes brings no new start of both at once, when the third is back that both waited for @slow', () => {
     const cluster = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3, storage: 'level' } });
     const pass = (seconds: number): void => cluster.runUntil(cluster.queue.nowUs + seconds * 1_000_000);
-    cluster.trouble(Infinity);
+    cluster.noteFault(Infinity);
     cluster.start();
     pass(3);
     const [away, ...others] = cluster.machines;

@@ -69,7 +69,7 @@ export class Cluster {
     };
     this.world = new World({ seed: 7, ids: this.ids, guardOf, approvalOf, plan: { ...calmPlan, nodes, founders, snapshotBytes } });
     // Some of its nodes lie.
-    this.world.trouble(Infinity);
+    this.world.noteFault(Infinity);
     this.world.start();
     this.passMs(3000);
   }

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { Court } from '../../../sim/guarded/court.ts';
+import { GuardedWorld } from '../../../sim/guarded/guarded-world.ts';
 import { parsePlan } from '../../../sim/plan/plan-text.ts';
 import { World } from '../../../sim/world/world.ts';
 import { defined } from '../../../src/core/assert.ts';
@@ -11,10 +11,10 @@ describe('replica: autopilot @slow', () => {
     const pass = (seconds: number): void => world.runUntil(world.queue.nowUs + seconds * 1_000_000);
     world.start();
     pass(3);
-    const { replica, door } = world.machine(defined(world.leader, 'a leader'));
+    const { replica, api } = world.machine(defined(world.leader, 'a leader'));
     const leader = defined(replica, 'it runs');
     const hung = world.machine(world.leader === 0 ? 1 : 0);
-    const value = JSON.stringify({ node: 'n4', untilMs: (door?.service.logTs() ?? 0) + 7000 });
+    const value = JSON.stringify({ node: 'n4', untilMs: (api?.service.logTs() ?? 0) + 7000 });
 
     hung.slowDisk(60_000);
     leader.requests.submit({ op: 'PutKey', key: permitKey, value, ifVersion: undefined }, undefined, undefined, () => {});
@@ -30,7 +30,7 @@ describe('replica: autopilot @slow', () => {
 
   it('makes an exchange that the members approved for an earlier leader, although the voter is back', () => {
     const plan = parsePlan('regions a=5 survive zone voters a=4\nautopilot replace 1s stable 1s\nclients deciders 1');
-    const { world } = new Court({ seed: 1, plan });
+    const { world } = new GuardedWorld({ seed: 1, plan });
     const until = (isThere: () => boolean): void => {
       while (!isThere() && world.step(10_000_000));
     };

@@ -20,7 +20,7 @@ describe('replica: a leader that was frozen while its successor went on @slow', 
     const replicas = () => [0, 1, 2].flatMap((i) => world.replica(i) ?? []);
     // The test reports a claim that is not open, which an invariant forbids.
     world.observer.keepOnly([]);
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.start();
     pass(3000);
     const frozen = defined(world.leader, 'one node leads');
@@ -55,7 +55,7 @@ describe('replica: a leader that was frozen while its successor went on @slow', 
     const world = new World({ seed: 3, plan: { ...calmPlan, nodes: 3, founders: 3 } });
     const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
     world.observer.keepOnly([]);
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.start();
     pass(3000);
     const frozen = world.machine(defined(world.leader, 'one node leads'));
@@ -94,7 +94,7 @@ describe('replica: a leader that is lost before it has answered', () => {
     const pass = (ms: number): void => world.runUntil(world.queue.nowUs + ms * 1000);
     const { network } = world;
     const send = network.send.bind(network);
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.start();
     pass(3000);
     const leader = defined(world.leader, 'one node leads');

@@ -171,7 +171,7 @@ describe('node: changes of the members @slow', () => {
   it('a leader removes itself if its successor does not take over', () => {
     const cluster = new ChangingCluster(5, 5);
     const leader = cluster.leader;
-    cluster.world.trouble(Infinity);
+    cluster.world.noteFault(Infinity);
     let answer: Answer<unknown> | undefined;
     const removal = change({ type: 'remove', node: nodeId(`n${leader + 1}`) });
     cluster.replica(leader).requests.ask({ kind: 'members', change: removal }, 5000, (given) => (answer = given));
@@ -195,7 +195,7 @@ describe('node: changes of the members @slow', () => {
     it(`refuses to remove ${removed} if the disk of a follower has just begun to hang`, () => {
       const cluster = new ChangingCluster(3, 3);
       const [leader, hung] = [cluster.leader, cluster.follower];
-      cluster.world.trouble(Infinity);
+      cluster.world.noteFault(Infinity);
       cluster.world.machine(hung).slowDisk(600_000);
 
       const node = nodeId(`n${1 + (removed === 'the leader' ? leader : 3 - leader - hung)}`);
@@ -241,7 +241,7 @@ describe('node: changes of the members @slow', () => {
     // The first entry asks which voters can write.
     cluster.passUntil(() => cluster.replica(cluster.follower).raft.status().lastIndex > lastIndex + 1);
 
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.machine(leader).crash();
     return { cluster, member, survivors: [0, 1, 2].filter((node) => node !== leader) };
   }
@@ -505,7 +505,7 @@ describe('node: changes of the members @slow', () => {
     cluster.world.machine(lost).damage('lose');
     cluster.world.machine(lost).start();
     cluster.passUntil(isRejoining);
-    cluster.world.trouble(Infinity);
+    cluster.world.noteFault(Infinity);
     cluster.world.machine(lost).slowDisk(600_000);
 
     const answer = cluster.change(leader, change({ type: 'remove', node: nodeId(`n${other + 1}`) }));
@@ -565,7 +565,7 @@ describe('node: changes of the members @slow', () => {
 describe('node: a change of the members that a node asks its leader for twice @slow', () => {
   it('is not made after it was refused', () => {
     const cluster = new ChangingCluster(3, 3);
-    cluster.world.trouble(Infinity);
+    cluster.world.noteFault(Infinity);
     const [leader, asker] = [cluster.leader, cluster.replica(cluster.follower)];
     const lost = cluster.world.machine(3 - leader - cluster.follower);
     lost.crash();
@@ -589,7 +589,7 @@ describe('node: a change of the members that a node asks its leader for twice @s
 describe('node: a transfer that a node asks its leader for twice @slow', () => {
   it('is not made after it has failed', () => {
     const cluster = new ChangingCluster(3, 3);
-    cluster.world.trouble(Infinity);
+    cluster.world.noteFault(Infinity);
     const [first, asking] = [cluster.leader, cluster.follower];
     const [leader, asker, to] = [cluster.replica(first), cluster.replica(asking), cluster.replica(3 - first - asking)];
     const { network } = cluster.world;
@@ -613,7 +613,7 @@ describe('node: a transfer that a node asks its leader for twice @slow', () => {
 describe('node: a change of the members that a node asks two leaders for @slow', () => {
   it('is not answered with the late refusal of the first while the second makes it', () => {
     const cluster = new ChangingCluster(5, 3);
-    cluster.world.trouble(Infinity);
+    cluster.world.noteFault(Infinity);
     const [first, asking] = [cluster.leader, cluster.follower];
     const [old, asker, next] = [cluster.replica(first), cluster.replica(asking), cluster.replica(3 - first - asking)];
     const codes: string[] = [];

@@ -284,7 +284,7 @@ describe('replica: an upgrade that is finished through a follower @slow', () => 
     const world = new World({ seed: 7, plan: { ...calmPlan, nodes: 3, founders: 3, stateVersion: 4 } });
     const send = world.network.send.bind(world.network);
     const codes: string[] = [];
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.start();
     world.runUntil(3_000_000);
     world.network.send = (from, to, bytes) => {
@@ -302,7 +302,7 @@ describe('replica: an upgrade that is finished through a follower @slow', () => 
   it('soon has the word of a node that took itself for a minority when the leader changed', () => {
     const world = new World({ seed: 7, plan: { ...calmPlan, nodes: 3, founders: 3, stateVersion: 4 } });
     const codes: string[] = [];
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.start();
     world.runUntil(3_000_000);
     const [next = 0, doubter = 0] = world.indices.filter((node) => node !== world.leader);
@@ -320,7 +320,7 @@ describe('replica: an upgrade that is finished through a follower @slow', () => 
   it('is not called unfinished by a node that has only missed its end', () => {
     const world = new World({ seed: 7, plan: { ...calmPlan, nodes: 3, founders: 3, stateVersion: 4 } });
     const codes: string[] = [];
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.start();
     world.runUntil(3_000_000);
     const [leader, behind] = [world.replica(world.leader ?? 0), world.leader === 0 ? 1 : 0];

@@ -18,7 +18,7 @@ describe('node: a node that has yet to catch up with the log @slow', () => {
       requests.submit(submission({ task: t1 }), undefined, 5000, (answer) => answers.push(answer.ok ? 'done' : answer.failure.code));
       requests.read('linearizable', 5000, (answer) => answers.push(answer.ok ? 'read' : answer.failure.code));
     };
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.machine(node).crash();
     world.replica(leader)?.requests.submit(submission(), undefined, 5000, () => {});
     pass(500);

@@ -103,7 +103,7 @@ describe('node: snapshots @slow', () => {
     const cluster = new WritingCluster();
     const { leader, world } = cluster;
     const follower = (leader + 1) % 3;
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     const deliver = withholdEntries(world.network, follower);
 
     for (let round = 0; round < 2; round++) cluster.write(200);
@@ -124,7 +124,7 @@ describe('node: snapshots @slow', () => {
     const cluster = new WritingCluster();
     const { leader, world } = cluster;
     const follower = (leader + 1) % 3;
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     cluster.replica(leader).requests.submit(registration({ ttlMs: 300_000 }), undefined, 5000, () => {});
     cluster.passMs(1000);
     const agent = defined(cluster.replica(follower).state.registry.get(a1), 'the agent is registered');

@@ -17,7 +17,7 @@ function idle(auditMs: number, snapshotBytes = calmPlan.snapshotBytes) {
   world.start();
   passUntil(() => world.leader !== undefined);
   const odd = world.leader === 0 ? 1 : 0;
-  world.trouble(Infinity);
+  world.noteFault(Infinity);
   return { world, odd, passUntil };
 }
 

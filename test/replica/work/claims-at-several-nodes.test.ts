@@ -239,7 +239,7 @@ describe('node: claims of one agent at several nodes @slow', () => {
     cluster.passUntil(() => cluster.tasks.length === 2);
     const fences = cluster.handedOver.map((each) => Number(each.split(' ')[1]));
 
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.machine(leader).crash();
     for (const [at, task] of [t1, t2].entries()) {
       const received: Command = { op: 'ReceiveTasks', tasks: [{ task, fence: fences[at] ?? 0 }] };
@@ -257,7 +257,7 @@ describe('node: claims of one agent at several nodes @slow', () => {
     for (const node of [0, 1, 2]) cluster.claim(node);
     cluster.passMs(500);
 
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     for (const peer of [0, 1, 2])
       for (const [from, to] of [
         [peer, follower],
@@ -275,7 +275,7 @@ describe('node: claims of one agent at several nodes @slow', () => {
       const { world, follower } = cluster;
       cluster.claim(follower);
       cluster.passMs(500);
-      world.trouble(Infinity);
+      world.noteFault(Infinity);
       if (fault === 'killed') world.machine(follower).crash();
       else world.machine(follower).pause();
 
@@ -302,7 +302,7 @@ describe('node: claims of one agent at several nodes @slow', () => {
     const submitted = log() + 1;
     cluster.passUntil(() => log() > submitted);
 
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     const known = world.replica(leader)?.state.tasks.get(t1)?.state;
     world.machine(leader).crash();
     cluster.claim(follower);
@@ -320,7 +320,7 @@ describe('node: claims of one agent at several nodes @slow', () => {
     cluster.submit(submission({ task: t1, leaseMs: 3_600_000 }));
     cluster.passUntil(() => world.replica(world.leader ?? 0)?.state.tasks.get(t1)?.state === 'assigned');
 
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     const early = cluster.tasks;
     world.machine(follower).crash();
     world.machine(follower).start();
@@ -340,7 +340,7 @@ describe('node: claims of one agent at several nodes @slow', () => {
     cluster.claim(follower);
     cluster.passMs(500);
 
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     world.machine(follower).pause();
     world.replica(leader)?.resign();
     for (let i = 0; i < 100 && (world.leader !== leader || world.replica(leader)?.raft.term === term); i++) {
@@ -363,7 +363,7 @@ describe('node: claims of one agent at several nodes @slow', () => {
       const peers = [0, 1, 2].filter((node) => node !== follower);
       cluster.claim(follower);
       cluster.passMs(500);
-      world.trouble(Infinity);
+      world.noteFault(Infinity);
       if (fault === 'stopped') world.machine(follower).crash();
       else
         for (const peer of peers)

@@ -91,7 +91,7 @@ describe('replica: renewals of leases @slow', () => {
 describe("replica: heartbeats of a group's member @slow", () => {
   it('get no answer from a leader without a majority, because a backup may inherit the seat by it', () => {
     const { world, pass, replicas, leader } = cluster();
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     for (const agent of [a2, a1]) leader.requests.submit(registration({ agent, group: 'g' }), undefined, 5000, () => {});
     pass(200);
     const generation = leader.state.registry.get(a1)?.generation ?? 0;
@@ -106,7 +106,7 @@ describe("replica: heartbeats of a group's member @slow", () => {
 
   it('get no answer that it holds the seat from a leader that was frozen while its successor took the seat away', () => {
     const { world, pass, replicas, leader } = cluster();
-    world.trouble(Infinity);
+    world.noteFault(Infinity);
     leader.requests.submit(registration({ group: 'g', ttlMs: 2000 }), undefined, 5000, () => {});
     pass(200);
     const [frozen, generation] = [replicas.indexOf(leader), leader.state.registry.get(a1)?.generation ?? 0];

@@ -3,7 +3,7 @@ import { failure } from '../../../src/core/errors.ts';
 import type { CommandResult } from '../../../src/state/results.ts';
 import { ClientHistory, keysOutput, taskOutput, taskRead } from '../../../sim/clients/client-history.ts';
 import { Violation } from '../../../sim/violation.ts';
-import { deed, node } from '../invariants/support.ts';
+import { appliedCommand, node } from '../invariants/support.ts';
 
 /** A history with a clock that advances by one with every step. */
 class Story {
@@ -20,7 +20,7 @@ class Story {
 
   /** The write is applied. */
   applied(index: number, value: string): void {
-    const told = deed(index, { op: 'PutKey', key: 'k', value, ifVersion: undefined }, []);
+    const told = appliedCommand(index, { op: 'PutKey', key: 'k', value, ifVersion: undefined }, []);
     this.history.onCommand(node({}), { ...told, result: { ok: true, index, value: { kind: 'key', version: index } } });
   }
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { OneCopy } from '../../../sim/invariants/copies.ts';
 import { calmPlan } from '../../../sim/plan/plan.ts';
-import { deed, node } from './support.ts';
+import { appliedCommand, node } from './support.ts';
 
 /** A node answers a write after this time, and the log gets so many copies of it. */
 const logging =
@@ -14,7 +14,7 @@ const logging =
     answered();
     nowUs += 60_000_000;
     for (let index = 1; index <= copies; index++)
-      invariant.onCommand(node({}), deed(index, { op: 'PutKey', key: 'k', value: 'a', ifVersion: undefined }, [], { seq: 1 }));
+      invariant.onCommand(node({}), appliedCommand(index, { op: 'PutKey', key: 'k', value: 'a', ifVersion: undefined }, [], { seq: 1 }));
   };
 
 describe('invariants: one-copy', () => {

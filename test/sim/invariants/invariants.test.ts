@@ -20,7 +20,7 @@ import {
   NoWarningWithoutAFault,
   StartsInTime,
   WinnersAreFollowed,
-} from '../../../sim/invariants/treatment.ts';
+} from '../../../sim/invariants/service-quality.ts';
 import { AppliedIsCommitted, CommitNeverGoesBack, CommitsOwnTerm, CommittedIsDurable } from '../../../sim/invariants/commits.ts';
 import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching, LogTimeIsSound } from '../../../sim/invariants/log.ts';
 import { DurableBeforeAcknowledged, DurableSurvives, LostDisksStayOut, SnapshotKeepsTheLog } from '../../../sim/invariants/durability.ts';
@@ -43,7 +43,22 @@ import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from '../../../sim/invari
 import { Violation } from '../../../sim/violation.ts';
 import { Log, registration, submission } from '../../support/state/log.ts';
 import { answerAgain, executeAgainAfter, readAfterAnswer, rejectVoteFor, stayUpLate, unseatAfter, voteAfter, watch } from './promises.ts';
-import { deed, diskOf, entry, factsOf, grantedVote, hardState, holdsUpTo, n1, n2, n3, n4, node, stored, three } from './support.ts';
+import {
+  appliedCommand,
+  diskOf,
+  entry,
+  factsOf,
+  grantedVote,
+  hardState,
+  holdsUpTo,
+  n1,
+  n2,
+  n3,
+  n4,
+  node,
+  stored,
+  three,
+} from './support.ts';
 
 /** A leader writes a command, and answers `outcome_unknown` to another command or to this one. */
 function forget(value: string): void {
@@ -84,11 +99,18 @@ const taskEvent = (index: number, state: TaskState, fence: number, agent = one, 
   reason: undefined,
 });
 const assigned = (index: number, fence: number, agent = one) =>
-  deed(index, { op: 'AssignTasks', assignments: [] }, [taskEvent(index, 'assigned', fence, agent)]);
+  appliedCommand(index, { op: 'AssignTasks', assignments: [] }, [taskEvent(index, 'assigned', fence, agent)]);
 const succeeded = (index: number) =>
-  deed(index, { op: 'CompleteTask', task, fence: 1, result: '1' }, [taskEvent(index, 'succeeded', 1)], { idempotencyKey: `${index}` });
+  appliedCommand(index, { op: 'CompleteTask', task, fence: 1, result: '1' }, [taskEvent(index, 'succeeded', 1)], {
+    idempotencyKey: `${index}`,
+  });
 const put = (index: number, value: string, seq = index) =>
-  deed(index, { op: 'PutKey', key: 'k', value, ifVersion: undefined }, [{ kind: 'key', index, ts: 0, key: 'k', version: index }], { seq });
+  appliedCommand(
+    index,
+    { op: 'PutKey', key: 'k', value, ifVersion: undefined },
+    [{ kind: 'key', index, ts: 0, key: 'k', version: index }],
+    { seq },
+  );
 
 /** The chain heads of a cluster named `simulated`. */
 function headsOf(entries: readonly Entry[]): ChainHead[] {
@@ -637,15 +659,15 @@ function hashTwo(first: string, second: string): void {
   for (const record of [first, second]) invariant.onApplied(node({ record }), entry(64, 1));
 }
 
-function answered(state: 'pending' | 'running'): ReturnType<typeof deed> {
+function answered(state: 'pending' | 'running'): ReturnType<typeof appliedCommand> {
   return { ...put(1, 'a'), result: { ok: true, index: 1, value: { kind: 'task', task: taskId('t'), state, created: false } } };
 }
 
 function carryOut(
-  invariant: { onCommand(view: ReturnType<typeof node>, told: ReturnType<typeof deed>): void },
-  deeds: readonly ReturnType<typeof deed>[],
+  invariant: { onCommand(view: ReturnType<typeof node>, told: ReturnType<typeof appliedCommand>): void },
+  commands: readonly ReturnType<typeof appliedCommand>[],
 ): void {
-  for (const each of deeds) invariant.onCommand(node({}), each);
+  for (const each of commands) invariant.onCommand(node({}), each);
 }
 
 /** A task was assigned before a fault, and this much later no agent has it. */
@@ -653,7 +675,7 @@ function stayAssigned(forUs: number, isLed = true): void {
   let nowUs = 1;
   const leaderState = () => (isLed ? new Log().state : undefined);
   const invariant = new AttemptsAreTried({ nowUs: () => nowUs, madeUs: () => 0, isCalmSince: (sinceUs) => sinceUs > 0, leaderState });
-  carryOut(invariant, [deed(1, { op: 'AssignTasks', assignments: [] }, [taskEvent(1, 'assigned', 10)])]);
+  carryOut(invariant, [appliedCommand(1, { op: 'AssignTasks', assignments: [] }, [taskEvent(1, 'assigned', 10)])]);
   nowUs += forUs;
   invariant.afterTurn();
 }
@@ -669,7 +691,7 @@ function assignAndExpire(madeTs: number): void {
   const events = [taskEvent(1, 'assigned', 10), taskEvent(2, 'pending', 10)].map((event) => ({ ...event, ts: madeTs }));
   carryOut(
     invariant,
-    events.map((event) => deed(event.index, { op: 'Tick' }, [event])),
+    events.map((event) => appliedCommand(event.index, { op: 'Tick' }, [event])),
   );
 }
 
@@ -698,7 +720,7 @@ function recoverAfter(fence: number): void {
 
 function submit(isInLog: boolean): TaskNeverLost {
   const invariant = new TaskNeverLost();
-  if (isInLog) carryOut(invariant, [deed(1, submission({ task }), [taskEvent(1, 'pending', 0)])]);
+  if (isInLog) carryOut(invariant, [appliedCommand(1, submission({ task }), [taskEvent(1, 'pending', 0)])]);
   invariant.onSubmitted(task);
   return invariant;
 }
@@ -708,7 +730,7 @@ const calm = (isCalm: boolean): NoWarningWithoutAFault =>
     () => 0,
     () => isCalm,
   );
-const givenUp = deed(1, { op: 'AgentsDown', agents: [] }, [
+const givenUp = appliedCommand(1, { op: 'AgentsDown', agents: [] }, [
   { kind: 'agent', index: 1, ts: 0, agent: one, generation: 1, state: 'down', reason: 'silent' },
 ]);
 
@@ -728,7 +750,7 @@ function expireAfter(ms: number): void {
   const invariant = new LeasesHold(() => nowUs);
   invariant.onRenewing(1)(1000);
   nowUs = ms * 1000;
-  carryOut(invariant, [deed(1, { op: 'ExpireLeases', leases: [] }, [taskEvent(1, 'pending', 1)])]);
+  carryOut(invariant, [appliedCommand(1, { op: 'ExpireLeases', leases: [] }, [taskEvent(1, 'pending', 1)])]);
 }
 
 const readAt = (index: number, after: number): void =>
@@ -765,7 +787,9 @@ function heal(isCalm: boolean, afterLossUs = Infinity): void {
 }
 
 function assignAttempt(attempt: number): void {
-  carryOut(new AttemptsAreLimited(), [deed(1, { op: 'AssignTasks', assignments: [] }, [taskEvent(1, 'assigned', 1, one, attempt)])]);
+  carryOut(new AttemptsAreLimited(), [
+    appliedCommand(1, { op: 'AssignTasks', assignments: [] }, [taskEvent(1, 'assigned', 1, one, attempt)]),
+  ]);
 }
 
 describe('invariants', () => {

@@ -3,12 +3,12 @@ import { KeysAreRemembered } from '../../../sim/invariants/idempotency.ts';
 import { SeatsHold } from '../../../sim/invariants/leases.ts';
 import { PromisesHold, ReadsAreConfirmed } from '../../../sim/invariants/reads.ts';
 import { RepeatsAreAnsweredAlike } from '../../../sim/invariants/requests.ts';
-import { TheDeadGoDown } from '../../../sim/invariants/treatment.ts';
+import { TheDeadGoDown } from '../../../sim/invariants/service-quality.ts';
 import { WatchersMissNothing } from '../../../sim/invariants/watchers.ts';
 import { agentId, type NodeId, taskId } from '../../../src/core/ids.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { Log, registration } from '../../support/state/log.ts';
-import { deed, factsOf, n1, n2, n3, node } from './support.ts';
+import { appliedCommand, factsOf, n1, n2, n3, node } from './support.ts';
 
 // Stories for the invariants that depend on when or where something happens.
 
@@ -40,12 +40,12 @@ export function unseatAfter(ms: number, driftPercent = 0): void {
   let nowUs = 0;
   const [invariant, agent] = [new SeatsHold(() => nowUs), agentId('a')];
   const seat = { kind: 'seat', index: 1, ts: 0, group: 'g' } as const;
-  invariant.onCommand(node({}), deed(1, { op: 'Tick' }, [{ ...seat, holder: agent, fence: 1, former: undefined }]));
+  invariant.onCommand(node({}), appliedCommand(1, { op: 'Tick' }, [{ ...seat, holder: agent, fence: 1, former: undefined }]));
   invariant.onDrift(driftPercent);
   invariant.onBeating(agent)(1, 1000);
   nowUs = ms * 1000;
   const down = { op: 'AgentsDown', agents: [{ agent, generation: 1 }] } as const;
-  invariant.onCommand(node({}), deed(2, down, [{ ...seat, holder: undefined, fence: 2, former: agent }]));
+  invariant.onCommand(node({}), appliedCommand(2, down, [{ ...seat, holder: undefined, fence: 2, former: agent }]));
 }
 
 /** The process of an agent ends. This long after its time to live it is still up. */
@@ -66,14 +66,14 @@ export function watch(...indices: readonly number[]): void {
   const invariant = new WatchersMissNothing();
   const about = { ts: 0, task: taskId('t'), type: 'a', attempt: 0, fence: 0, agent: undefined, reason: undefined, queue: 'default' };
   const eventAt = (index: number) => ({ kind: 'task', index, state: 'pending', ...about }) as const;
-  invariant.onCommand(node({}), deed(4, { op: 'Tick' }, [1, 2, 3, 4].map(eventAt)));
+  invariant.onCommand(node({}), appliedCommand(4, { op: 'Tick' }, [1, 2, 3, 4].map(eventAt)));
   for (const index of indices) invariant.onWatched(index < 0 ? { kind: 'gap', index: -index } : eventAt(index));
 }
 
 /** A command of a session is applied at index 1, and again at 2 with the answer of this index. */
 export function answerAgain(index: number): void {
   const invariant = new RepeatsAreAnsweredAlike();
-  const first = deed(1, { op: 'Tick' }, []);
+  const first = appliedCommand(1, { op: 'Tick' }, []);
   const command = { ...first.command, session: 1, seq: 1 };
   invariant.onCommand(node({}), { ...first, command });
   invariant.onCommand(node({}), { ...first, index: 2, command, result: { ...first.result, index } });
@@ -84,7 +84,7 @@ export function executeAgainAfter(ms: number): void {
   const [invariant, view] = [new KeysAreRemembered(), node({})];
   const { limits, idempotency } = new ClusterState({ idempotencyMs: 1000 });
   for (const ts of [0, ms]) {
-    const done = deed(1 + ts, { op: 'DeleteKey', key: 'k', ifVersion: undefined }, []);
+    const done = appliedCommand(1 + ts, { op: 'DeleteKey', key: 'k', ifVersion: undefined }, []);
     const replica = { ...view.replica, state: { ...view.replica.state, ts, limits, idempotency } };
     invariant.onCommand({ ...view, replica }, { ...done, command: { ...done.command, idempotencyKey: 'once' } });
   }

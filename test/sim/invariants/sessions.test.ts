@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Deed, NodeView } from '../../../sim/invariants/invariant.ts';
+import type { AppliedCommand, NodeView } from '../../../sim/invariants/invariant.ts';
 import { sessionChecksOf } from '../../../sim/invariants/sessions.ts';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { Violation } from '../../../sim/violation.ts';
@@ -14,9 +14,9 @@ function world() {
   const apply = (command: Command): void => {
     const result = log.apply(command);
     const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command };
-    const deed: Deed = { index: log.index, command: sent, result, effects: log.events.splice(0), isFirst: true };
+    const appliedCommand: AppliedCommand = { index: log.index, command: sent, result, effects: log.events.splice(0), isFirst: true };
     // This invariant doesn't look at the node.
-    sessions.onCommand({} as NodeView, deed);
+    sessions.onCommand({} as NodeView, appliedCommand);
   };
   apply({ op: 'PutKey', key: 'k', value: '', ifVersion: undefined, ttlMs: 1000 });
   sessions.promised('k', 1, 0, 1000);

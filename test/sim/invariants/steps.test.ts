@@ -4,7 +4,7 @@ import { Violation } from '../../../sim/violation.ts';
 import { type TaskId, taskId } from '../../../src/core/ids.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import { a1, Log, registration, submission, t1, t2 } from '../../support/state/log.ts';
-import { deed } from './support.ts';
+import { appliedCommand } from './support.ts';
 
 /** A real state machine in which an agent holds t1. `do` may tell the invariants another command than it applies. */
 class Story {
@@ -19,7 +19,7 @@ class Story {
   do(command: Command, told = command): this {
     const from = this.log.events.length;
     this.log.must(command);
-    this.steps.take(deed(this.log.index, told, this.log.events.slice(from)), this.log.state);
+    this.steps.take(appliedCommand(this.log.index, told, this.log.events.slice(from)), this.log.state);
     return this;
   }
 
@@ -69,7 +69,7 @@ const stories: Readonly<Record<string, readonly [good: (story: Story) => unknown
   'steps-are-fenced': [(s) => s.do(s.save('a')), (s) => s.do(s.save('b'), { ...s.save('b'), fence: 1 })],
   'saves-may-repeat': [
     (s) => s.do(s.save('a')).do(s.save('a')),
-    (s) => s.steps.take({ ...deed(9, s.save('a'), []), result: { ok: false, index: 9, failure } }, s.log.state),
+    (s) => s.steps.take({ ...appliedCommand(9, s.save('a'), []), result: { ok: false, index: 9, failure } }, s.log.state),
   ],
   'holders-read-all-steps': [
     (s) =>

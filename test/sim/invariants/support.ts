@@ -9,7 +9,7 @@ import type { CommandResult } from '../../../src/state/results.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { AgreedLog } from '../../../sim/invariants/agreed-log.ts';
 import { Disk } from '../../../sim/invariants/disk.ts';
-import type { Deed, Facts, NodeView } from '../../../sim/invariants/invariant.ts';
+import type { AppliedCommand, Facts, NodeView } from '../../../sim/invariants/invariant.ts';
 
 export const [n1, n2, n3, n4] = [nodeId('n1'), nodeId('n2'), nodeId('n3'), nodeId('n4')] as const;
 export const three = configurationOf([n1, n2, n3]);
@@ -122,7 +122,12 @@ export const holdsUpTo = (index: LogIndex, term: Term): AppendEntriesResponse =>
 });
 
 /** A command as applied by the first node. */
-export function deed(index: LogIndex, command: Command, effects: readonly StateEvent[], more: Partial<Deed['command']> = {}): Deed {
+export function appliedCommand(
+  index: LogIndex,
+  command: Command,
+  effects: readonly StateEvent[],
+  more: Partial<AppliedCommand['command']> = {},
+): AppliedCommand {
   const result: CommandResult = { ok: true, index, value: { kind: 'none' } };
   return {
     index,

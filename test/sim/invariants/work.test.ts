@@ -76,7 +76,7 @@ const rules = [{ id: 'all', when: { type: 'b*' }, to: 'other', by: undefined }];
 const reserve = { op: 'ReservePaths', agent: a1, generation: 1, paths: ['lib/*'], ttlMs: 1000, isShared: false, why: undefined } as const;
 const send = { op: 'SendMessage', kind: 'agent', to: a1, from: a2, text: 'hello', task: undefined } as const;
 
-const thinker = agentId('thinker');
+const softAgent = agentId('soft');
 const checkpoint = ({ log }: Story, seq: number): Command => ({
   op: 'CheckpointTask',
   task: t1,
@@ -151,9 +151,9 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
   'thinkers-are-left-alone': [
     (s) =>
       s
-        .do(registration({ agent: thinker, capabilities: ['thought'], soft: true }))
+        .do(registration({ agent: softAgent, capabilities: ['thought'], soft: true }))
         .do(submission({ task: t1, requires: ['thought'] }))
-        .do({ op: 'TakeTask', task: t1, agent: thinker, generation: 3 })
+        .do({ op: 'TakeTask', task: t1, agent: softAgent, generation: 3 })
         .do({ op: 'StartTask', task: t1, fence: s.log.task(t1).fence })
         .do(checkpoint(s, 1)),
     (s) => s.do({ op: 'ExpireLeases', leases: [{ task: t1, fence: s.log.task(t1).fence }] }),
@@ -194,7 +194,7 @@ const stories: Record<string, readonly [good: (story: Story) => unknown, bad: (s
     (s) => s.do(nightly).do({ ...fire, nextTs: 1001 }),
     (s) => s.forge({ ...fire, atTs: 2001, dateTs: 2001, nextTs: 3001 }),
   ],
-  // The book says that t2 is more urgent than the state has it.
+  // The model says that t2 is more urgent than the state has it.
   'urgent-work-first': [
     (s) => s.submit(t1),
     (s) => {

@@ -128,7 +128,7 @@ describe('simulator', () => {
       const world = new World({ seed, plan: { ...calmPlan, nodes: 7, founders: 7, snapshotBytes: 1_000_000 } });
       world.start();
       world.runUntil(5_000_000);
-      world.trouble(15_000);
+      world.noteFault(15_000);
       // Only nodes 1 and 2 hear all others. Each near node still hears a majority without one of them.
       for (const a of near) for (const b of far) for (const [from, to] of [[a, b] as const, [b, a] as const]) world.cut(from, to);
       world.runUntil(15_000_000);

@@ -129,10 +129,10 @@ describe('simulator: shrinking', () => {
   });
 
   it('drops faults that follow events, and lets the needed one happen once', () => {
-    const cued = parsePlan('on save kill n2\non election after 3ms for 2s kill leader\nat 1s on members pause it');
-    const needsElection = ({ steps }: Plan): RunResult => verdictOf(steps.some(({ on }) => on?.cue === 'election'));
+    const triggered = parsePlan('on save kill n2\non election after 3ms for 2s kill leader\nat 1s on members pause it');
+    const needsElection = ({ steps }: Plan): RunResult => verdictOf(steps.some(({ on }) => on?.trigger === 'election'));
 
-    const { plan: small } = shrink(cued, needsElection(cued), needsElection, () => true);
+    const { plan: small } = shrink(triggered, needsElection(triggered), needsElection, () => true);
 
     expect(small.steps).to.deep.equal(parsePlan('at 0s on election after 3ms for 2s kill leader').steps);
   });

@@ -31,7 +31,7 @@ const empty: Model = {
 };
 
 /** An operation on a store, and its expected contents after it. */
-interface Deed {
+interface Operation {
   readonly begin: (store: RaftStore & VoteStore, done: (error: Error | undefined) => void) => void;
   readonly after: Model;
   /** True if no other operation may run at the same time. */
@@ -174,16 +174,16 @@ function* open(disk: VirtualDisk, engine: StorageEngine): Routine<Opened> {
 function work(store: RaftStore & VoteStore, start: Model, random: SeededRandom, queue: EventQueue): readonly Model[] {
   let expected: readonly Model[] = [start];
   let isAlone = false;
-  const deeds = random.below(40);
-  for (let i = 0; i < deeds; i++) {
+  const operations = random.below(40);
+  for (let i = 0; i < operations; i++) {
     const last = expected.at(-1) ?? start;
-    const deed = drawDeed(last, random);
+    const operation = drawOperation(last, random);
     // Snapshots and compactions run alone, so that the expected contents after them are certain.
-    const mayWait = isAlone || deed.isAlone ? 0 : 2;
+    const mayWait = isAlone || operation.isAlone ? 0 : 2;
     while (expected.length - 1 > mayWait && queue.step(Number.MAX_SAFE_INTEGER));
-    ({ isAlone } = deed);
-    expected = [...expected, deed.after];
-    deed.begin(store, (error) => {
+    ({ isAlone } = operation);
+    expected = [...expected, operation.after];
+    operation.begin(store, (error) => {
       if (error !== undefined) throw error;
       expected = expected.slice(1);
     });
@@ -193,7 +193,7 @@ function work(store: RaftStore & VoteStore, start: Model, random: SeededRandom, 
   return expected;
 }
 
-function drawDeed(model: Model, random: SeededRandom): Deed {
+function drawOperation(model: Model, random: SeededRandom): Operation {
   const ends = model.entries.map(({ index }) => index);
   const [first = 0] = ends;
   const lastIndex = ends.at(-1) ?? model.compactedIndex;
@@ -201,21 +201,21 @@ function drawDeed(model: Model, random: SeededRandom): Deed {
   const covered = ends.filter((index) => index <= (model.snapshot?.index ?? 0));
   switch (random.below(12)) {
     case 0:
-      if (newSnapshot !== undefined) return snapshotDeed(model, newSnapshot, random);
+      if (newSnapshot !== undefined) return snapshotOperation(model, newSnapshot, random);
       break;
     case 1:
-      if (covered.length > 0) return compactDeed(model, covered[random.below(covered.length)] ?? first);
+      if (covered.length > 0) return compactOperation(model, covered[random.below(covered.length)] ?? first);
       break;
     case 2:
-      return installDeed(model, lastIndex + 1 + random.below(5), random);
+      return installOperation(model, lastIndex + 1 + random.below(5), random);
     case 3:
     case 4:
-      return voteDeed(model, random);
+      return voteOperation(model, random);
   }
-  return saveDeed(model, random);
+  return saveOperation(model, random);
 }
 
-function saveDeed(model: Model, random: SeededRandom): Deed {
+function saveOperation(model: Model, random: SeededRandom): Operation {
   const cut = random.below(4) === 0 ? random.below(model.entries.length + 1) : model.entries.length;
   const kept = model.entries.slice(0, cut);
   const currentTerm = model.hardState.currentTerm + random.below(2);
@@ -236,7 +236,7 @@ function saveDeed(model: Model, random: SeededRandom): Deed {
   };
 }
 
-function voteDeed(model: Model, random: SeededRandom): Deed {
+function voteOperation(model: Model, random: SeededRandom): Operation {
   const votes = new Map(model.votes);
   const changes = Array.from({ length: 1 + random.below(3) }, (): VoteChange => {
     const [key, value] = [random.below(20), random.below(4) === 0 ? undefined : random.below(256)];
@@ -252,7 +252,7 @@ const termAt = (model: Model, index: number): number => model.entries.find((e) =
 const drawChunks = (random: SeededRandom): readonly Uint8Array[] =>
   Array.from({ length: 1 + random.below(3) }, () => new Uint8Array(random.below(500)).fill(random.below(256)));
 
-function snapshotDeed(model: Model, index: number, random: SeededRandom): Deed {
+function snapshotOperation(model: Model, index: number, random: SeededRandom): Operation {
   const chunks = drawChunks(random);
   return {
     begin: (store, done) => store.saveSnapshot(meta(index, termAt(model, index)), chunks, done),
@@ -261,7 +261,7 @@ function snapshotDeed(model: Model, index: number, random: SeededRandom): Deed {
   };
 }
 
-function compactDeed(model: Model, index: number): Deed {
+function compactOperation(model: Model, index: number): Operation {
   const term = termAt(model, index);
   return {
     begin: (store, done) => store.compact(index, term, done),
@@ -270,7 +270,7 @@ function compactDeed(model: Model, index: number): Deed {
   };
 }
 
-function installDeed(model: Model, index: number, random: SeededRandom): Deed {
+function installOperation(model: Model, index: number, random: SeededRandom): Operation {
   const chunks = drawChunks(random);
   const term = model.hardState.currentTerm;
   const snapshot = meta(index, term);

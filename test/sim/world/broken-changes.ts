@@ -23,7 +23,7 @@ export class BrokenChanges {
     const nodes = Math.min(5, 2 + this.#random.below(6));
     this.#founders = Math.max(1, Math.min(nodes - this.#random.below(3), this.#oneIn(2) ? 3 : 5));
     this.world = new GatedWorld({ seed, plan: { ...calmPlan, nodes, founders: this.#founders, watch: 'off', hasGates: true } });
-    this.world.trouble(1e6);
+    this.world.noteFault(1e6);
     this.#story.push(`${this.#founders} founders of ${nodes}`);
   }
 

@@ -1,7 +1,7 @@
 import type { Statement } from '../../../src/byzantine/agreement/statement.ts';
 import { firstStatement } from '../../../src/byzantine/agreement/statement.ts';
-import { Seals } from '../../../sim/votes/seals.ts';
-import { proposalNumber } from '../../../sim/votes/seals.ts';
+import { LightNotary } from '../../../sim/votes/light-notary.ts';
+import { proposalNumber } from '../../../sim/votes/light-notary.ts';
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 import { bitmapOf, type Motion, type SignedBallot, type SignedExpiry } from '../../../src/byzantine/ballots/ballot.ts';
 import { digest } from '../../../src/byzantine/digest.ts';
@@ -22,7 +22,7 @@ export const vote = (view: number, value: typeof x) => ({ view, value });
 export const motion: Motion = { proposal: proposalNumber(0), n: 4, items: 1, options: 2, minSupport: 3 };
 
 /** Signatures and hashes for tests. */
-export class Signing extends Seals {
+export class Signing extends LightNotary {
   by(voter: MemberIndex, ...choices: number[]): SignedBallot {
     return this.ballot(voter, { proposal: motion.proposal, voter, choices: Uint8Array.from(choices) });
   }

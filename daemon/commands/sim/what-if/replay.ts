@@ -61,10 +61,10 @@ function entriesIn(text: string, path: string): Parameters<typeof RecordedWork.o
   });
 }
 
-function changesOf({ strategy: name, lease, loseAgent = [] }: WhatIfFlags, { habits }: RecordedWork, firstTs: number): WorkChanges {
+function changesOf({ strategy: name, lease, loseAgent = [] }: WhatIfFlags, { behaviour }: RecordedWork, firstTs: number): WorkChanges {
   const strategy = strategiesToTry.find((each) => each === name);
   if (name !== strategy) throw usageError(`there is no strategy ${name}`, `choose one of ${strategiesToTry.join(', ')}`);
-  const agents = [...habits.keys()];
+  const agents = [...behaviour.keys()];
   const lost = loseAgent.map(({ agent, afterMs }) => {
     const id = agents.find((each) => each === agent);
     if (id === undefined) throw usageError(`the log has no agent ${agent}`, `it has ${agents.slice(0, maxAgents).join(', ') || 'none'}`);
@@ -92,8 +92,8 @@ function rowsFor(all: readonly WorkFigures[]): readonly Row<WorkFigures>[] {
   ];
 }
 
-function notesOn({ guessed, habits }: RecordedWork, { lease }: WhatIfFlags): readonly string[] {
-  const idle = [...habits.values()].filter(({ types }) => types.size === 0).length;
+function notesOn({ guessed, behaviour }: RecordedWork, { lease }: WhatIfFlags): readonly string[] {
+  const idle = [...behaviour.values()].filter(({ types }) => types.size === 0).length;
   return [
     'REPLAYED changes nothing, so its distance from RECORDED is the error of the model. Compare WHAT IF with REPLAYED.',
     ...(guessed.length === 0 ? [] : [`Agents and queues from before the log begins: ${guessed.length}. Their settings are guessed.`]),

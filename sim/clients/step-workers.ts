@@ -1,0 +1,191 @@
+import type { QuorateClient } from '../../src/client/client.ts';
+import type { TaskSubmission } from '../../src/client/types.ts';
+import { FatalTaskError, type TaskContext } from '../../src/client/worker/handler.ts';
+import type { StepRun } from '../../src/client/worker/step-context.ts';
+import { Worker } from '../../src/client/worker/worker.ts';
+import { QuorateError } from '../../src/core/errors.ts';
+import { type AgentId, agentId } from '../../src/core/ids.ts';
+import { versionWith } from '../../src/core/state-rules.ts';
+import type { EventQueue } from '../event-queue.ts';
+import type { StepsHold } from '../invariants/steps/all.ts';
+import type { StepState } from '../model/step-model.ts';
+import { hold, refusalOf } from '../violation.ts';
+import type { UserPorts } from './key-and-event-users.ts';
+import { Uplink } from './uplink.ts';
+
+interface StepWorkerPorts extends Pick<UserPorts, 'call' | 'pause'> {
+  readonly queue: EventQueue;
+  readonly steps: StepsHold;
+  /** A client for each node, which knows no other. */
+  readonly readers: readonly QuorateClient[];
+  readonly clientOf: (agent: AgentId, uplink: Uplink) => QuorateClient;
+  /** Breaks the agent's connection at times. */
+  readonly disturb: (agent: AgentId, uplink: Uplink) => void;
+  /** The agent is about to stop asking, so a task on its way may return. */
+  readonly onLeaving: (agent: AgentId) => void;
+  readonly onError: (what: string, error: unknown) => void;
+  readonly below: (bound: number) => number;
+  /** False once no new work may be submitted. */
+  readonly isOpen: () => boolean;
+}
+
+const [maxOpen, ttlMs] = [6, 3000];
+/** Orders that are submitted before the upgrade. They fail, and more would open breakers. */
+const maxEarly = 2;
+
+const taskOf = (type: 'order' | 'offer' | 'release'): TaskSubmission => ({
+  type,
+  requires: ['orders'],
+  leaseMs: 2000,
+  backoff: { baseMs: 50, factor: 2, maxMs: 200 },
+});
+
+/**
+ * Production workers whose handlers use steps, waits and children, beside an agent that knows none of that. One
+ * client submits orders, signals them, raises their budgets and retries them from a step.
+ */
+export class StepWorkers {
+  readonly #ports: StepWorkerPorts;
+  #submitted = 0;
+
+  constructor(ports: StepWorkerPorts) {
+    this.#ports = ports;
+  }
+
+  start(submitter: QuorateClient): void {
+    const jobs = [this.#work(agentId('shop-0')), this.#work(agentId('shop-1')), this.#workWithoutSteps(), this.#serve(submitter)];
+    for (const job of jobs) this.#watch(job);
+  }
+
+  get open(): readonly StepState[] {
+    return [...this.#ports.steps.stepModel.live].filter(({ last: { type } }) => type === 'order' || type === 'offer' || type === 'release');
+  }
+
+  get #hasSteps(): boolean {
+    return this.#ports.steps.version >= versionWith.steps;
+  }
+
+  get #hasStepRetries(): boolean {
+    return this.#ports.steps.version >= versionWith.stepRetries;
+  }
+
+  async #serve({ tasks }: QuorateClient): Promise<never> {
+    const { steps, below, pause, call, isOpen } = this.#ports;
+    for (; ; await pause(100 + below(300))) {
+      // The task may have moved on when these arrive.
+      const calls: Promise<unknown>[] = [];
+      for (const { id, wait, payer, isOverBudget, inbox, link } of this.#hasSteps ? this.open : []) {
+        if (link === undefined && inbox.length < 2 && below(wait?.kind === 'signal' ? 2 : 8) === 0)
+          calls.push(tasks.signal(id, 'packed', id));
+        const usd = (payer?.accounts.get('usd')?.spent ?? 0) / 1e6 + 3;
+        if (payer !== undefined && isOverBudget) calls.push(tasks.setBudget(payer.id, { usd }));
+      }
+      if (isOpen() && this.open.length < maxOpen && (this.#hasSteps || this.#submitted < maxEarly)) {
+        const old = steps.stepModel.of(`order-${this.#submitted - below(8)}`);
+        const terms = this.#hasSteps ? { budget: { usd: 1 + below(8) } } : { maxAttempts: 1 };
+        const submit = () => tasks.submit({ ...taskOf('order'), id: `order-${++this.#submitted}`, ...terms });
+        const isRetry = old?.last.state === 'dead' && this.#hasSteps;
+        calls.push(isRetry ? tasks.retry(old.id, { from: old.steps[below(8)]?.name }) : call('submit an order', submit));
+      }
+      await Promise.all(calls.map((each) => each.catch(refusalOf)));
+    }
+  }
+
+  async #work(id: AgentId): Promise<void> {
+    const { queue, clientOf, disturb, onError, call, pause } = this.#ports;
+    const uplink = new Uplink(queue);
+    const agent = { id, capabilities: ['orders'], concurrency: 3, ttlMs };
+    const worker = new Worker({ client: clientOf(id, uplink), agent, onError: (error) => onError(`worker ${id}`, error) });
+    const stepOf = (task: string, context: TaskContext) => (name: string) => this.#step(task, context, name, () => disturb(id, uplink));
+    worker.onTask('order', (task, context) => this.#order(task.id, context, stepOf(task.id, context)));
+    worker.onTask('offer', async (task, context) => {
+      // The loser of a race is cancelled.
+      if (this.#hasStepRetries) await context.onCancel('Release the offer', taskOf('release'));
+      await stepOf(task.id, context)('price');
+      return task.id;
+    });
+    worker.onTask('release', (task) => Promise.resolve(task.id));
+    while (!(await call(`start ${id}`, () => worker.start().then(() => true)))) await pause(500);
+  }
+
+  /** It draws its options again in each run, because handlers needn't be deterministic. */
+  async #order(id: string, context: TaskContext, step: (name: string) => Promise<void>): Promise<void> {
+    const { below } = this.#ports;
+    if (this.#hasSteps) this.#watch(this.#readElsewhere(id, context.fence));
+    await Promise.all([step('charge'), step('reserve')]);
+    if (context.saved === undefined) await context.save(id);
+    await context.sleep('cool-off', below(500));
+    const signal = await context.waitFor('parcel', 'packed', { timeout: below(2) === 0 ? below(500) : undefined });
+    this.#expect(id, [context.saved, signal?.value ?? id], [id, id]);
+    const children = await context.spawn('offers', [taskOf('offer'), taskOf('offer')]);
+    for (const child of await context.join('best', 'offers', { first: below(2) === 0 }))
+      this.#expect(id, [children.includes(child.id), child.result], [true, child.state === 'succeeded' ? child.id : undefined]);
+    await step('ship');
+  }
+
+  async #step(id: string, { step, fence }: TaskContext, name: string, disturb: () => void): Promise<void> {
+    const { steps, below, pause } = this.#ports;
+    const options = name === 'reserve' && this.#hasStepRetries ? { attempts: 4, backoff: 20 } : undefined;
+    const run = async ({ key, attempt, spend }: StepRun): Promise<string> => {
+      this.#check(() => steps.holders.onAttempt(fence, name, attempt));
+      this.#check(() => hold(this.#hasSteps, 'steps-can-be-saved', () => `step ${name} of ${id} runs before the upgrade`));
+      this.#check(() => steps.holders.onRun(fence, name, key));
+      await pause(below(200));
+      spend({ usd: 1 });
+      disturb();
+      if (below(8) === 0) throw below(2) === 0 ? new FatalTaskError('declined') : new Error('the step failed');
+      if (options !== undefined && below(4) === 0) throw new Error('busy');
+      return `${id} ${name}`;
+    };
+    this.#expect(id, await step(name, run, options), `${id} ${name}`);
+  }
+
+  /** Reads like a worker that has changed its node since its claim. */
+  async #readElsewhere(taskId: string, fence: number): Promise<void> {
+    const { readers, steps, below, pause } = this.#ports;
+    const late = new AbortController();
+    void pause(1000).then(() => late.abort());
+    const found = await readers[below(readers.length)]?.steps.load({ taskId, fence }, late.signal).catch(refusalOf);
+    if (!(found instanceof QuorateError))
+      steps.holders.onRead(
+        fence,
+        found?.items.map(({ name }) => name),
+      );
+    else if (found.code === 'stale_fence') steps.holders.onRead(fence, undefined);
+  }
+
+  /** Comes by now and then, and completes whatever it gets. */
+  async #workWithoutSteps(): Promise<never> {
+    const { queue, clientOf, onLeaving, below, pause } = this.#ports;
+    const id = agentId('old-shop');
+    const { agents, tasks } = clientOf(id, new Uplink(queue));
+    const visit = async (): Promise<void> => {
+      const { generation } = await agents.register({ id, capabilities: ['orders'], ttlMs });
+      onLeaving(id);
+      for (const claimed of await agents.claim(id, generation, { waitMs: 500, types: ['order', 'offer'] })) {
+        await tasks.receive([claimed]);
+        await tasks.complete(claimed.taskId, claimed.fence, claimed.taskId);
+      }
+    };
+    for (;;) {
+      await pause(1000 + below(2000));
+      if (!this.#ports.isOpen()) continue;
+      await visit().catch(refusalOf);
+      await agents.deregister(id).catch(refusalOf);
+    }
+  }
+
+  #expect(id: string, found: unknown, expected: unknown): void {
+    const [text, right] = [JSON.stringify(found), JSON.stringify(expected)];
+    this.#check(() => hold(text === right, 'holders-read-all-steps', () => `the handler of ${id} gets ${text}, and not ${right}`));
+  }
+
+  /** In a handler, an exception would only fail the attempt. */
+  #check(check: () => void): void {
+    this.#watch(Promise.resolve().then(check));
+  }
+
+  #watch(job: Promise<unknown>): void {
+    job.catch((error: unknown) => this.#ports.queue.fail(error));
+  }
+}

@@ -1,0 +1,100 @@
+import type { NodeId } from '../../src/core/ids.ts';
+import { members } from '../../src/raft/configuration.ts';
+import { isVoteFrame } from '../../src/voting/vote-links.ts';
+import { isGossipFrame } from '../../src/wire/gossip.ts';
+import { isPartitionFrame } from '../../src/wire/partition.ts';
+import { StatusLies } from '../attacks/status-lies.ts';
+import { CertifiedOnly } from '../invariants/approvals.ts';
+import { isBetrayed } from '../plan/plan.ts';
+import type { Machine } from '../world/machine.ts';
+import { foundingOf } from '../world/node-process.ts';
+import { simulatedKeys } from '../world/simulated-keys.ts';
+import { World, type WorldOptions } from '../world/world.ts';
+import { ForgetfulMembersAbstain } from './abstention.ts';
+import { Deciders } from './deciders.ts';
+import { BallotsInTime } from './ballots-in-time.ts';
+import { LyingGuard } from './lying-guard.ts';
+import { VoteChecker } from './vote-checker.ts';
+import { rules, Signers } from './signers.ts';
+import { changeAgain, voteAgain } from './still-voting.ts';
+import { VoteLies } from './vote-lies.ts';
+
+const streams = { deciders: 11, lies: 14 };
+
+/** A world with certificates: the nodes' keys, the clients that open votes, the liars, and the invariants of votes. */
+export class GuardedWorld {
+  readonly world: World;
+  readonly #voteChecker: VoteChecker;
+  readonly #deciders: Deciders;
+  /** Undefined if a node may get a copy of its disk from before the loss. */
+  readonly #abstention: ForgetfulMembersAbstain | undefined;
+  /** By node. */
+  readonly #lies: readonly { readonly votes: VoteLies; readonly status: StatusLies }[];
+
+  constructor(options: WorldOptions) {
+    const { nodes, founders } = options.plan;
+    const signers = new Signers(nodes, founders);
+    const { ids, founding } = signers;
+    const isAttacker = (id: NodeId): boolean => this.world.observer.attackers.has(id);
+    const isLying = (id: NodeId): boolean => this.world.lying.has(id);
+    const voteChecker = new VoteChecker(isAttacker, new BallotsInTime(options.plan, () => this.world.queue.nowUs));
+    this.#voteChecker = voteChecker;
+    if (!options.plan.steps.some(({ action }) => action.kind === 'restore')) this.#abstention = new ForgetfulMembersAbstain();
+    this.world = new World({
+      ...options,
+      ids,
+      guardOf: (_id, lies) => new LyingGuard({ rules, founding }, lies),
+      onSend: (from, frame) => this.#onSend(from, frame),
+      invariants: [new CertifiedOnly(foundingOf(options.plan, ids), voteChecker, isLying)],
+    });
+    const random = this.world.stream(streams.lies);
+    this.#lies = ids.map((id) => ({
+      votes: new VoteLies(id, voteChecker, random),
+      status: new StatusLies({ id, clusterTag: 7, keys: simulatedKeys(id), random }),
+    }));
+    const { queue, machines } = this.world;
+    this.#deciders = new Deciders({
+      queue,
+      random: this.world.stream(streams.deciders),
+      signers,
+      voteChecker,
+      running: () => machines.filter(({ isUp, isPaused }) => isUp && !isPaused),
+      isLying,
+      isAttacker,
+      isHealed: () => this.world.isHealed,
+      hasAutopilot: this.world.autopilotChecker !== undefined,
+      isBetrayed: isBetrayed(options.plan),
+    });
+  }
+
+  get counts() {
+    return { votesDecided: this.#voteChecker.decided, decisionsApplied: this.#deciders.carriedOut };
+  }
+
+  start(deciders: number): void {
+    this.#deciders.start(deciders);
+  }
+
+  /** Call it once the world has healed. */
+  voteAgain(): void {
+    voteAgain(this.world);
+  }
+
+  /** Call it once the attacks have ended too. */
+  changeAgain(): void {
+    changeAgain(this.world);
+  }
+
+  /** Notes the frames of votes, and lets an attacker change the frames of its node. */
+  #onSend({ index, id, replica, votes }: Machine, frame: Uint8Array): readonly Uint8Array[] {
+    const isVote = votes !== undefined && isVoteFrame(frame);
+    if (isVote) this.#voteChecker.onSent(id, votes, frame);
+    if (isVote) this.#abstention?.onSent(id, votes);
+    const lies = this.#lies[index];
+    if (!this.world.attackers.has(index, 'attack') || replica === undefined || lies === undefined) return [frame];
+    if (isVote) return lies.votes.twist(votes, frame);
+    const all = members(replica.raft.configuration);
+    if (isGossipFrame(frame)) return [...lies.status.aboutGossip(all, frame), frame];
+    return isPartitionFrame(frame) ? [...lies.status.aboutAdverts(all, frame, !this.world.isHealed), frame] : [frame];
+  }
+}

@@ -1,0 +1,361 @@
+import type { TaskId } from '../../src/core/ids.ts';
+import type { StepKind } from '../../src/core/steps.ts';
+import { type Command, type CommandOf, commandsIn, submissionsIn } from '../../src/state/commands.ts';
+import type { Submission } from '../../src/state/work-fields.ts';
+import type { StateEvent } from '../../src/tasks/events.ts';
+import { isHeld, isTerminal, type Task, type TaskOptions, type TaskState } from '../../src/tasks/task.ts';
+
+export type TaskEvent = Extract<StateEvent, { readonly kind: 'task' }>;
+const writes = ['SaveStep', 'FailStep', 'SaveCheckpoint', 'SpawnTasks', 'SaveCleanUp', 'WaitTask'] as const;
+export type Write = CommandOf<(typeof writes)[number]>;
+/** A write that becomes a step. */
+type Progress = Exclude<Write, CommandOf<'SaveCheckpoint' | 'FailStep'>>;
+
+export const isWrite = (command: Command): command is Write => writes.some((op) => op === command.op);
+
+export const makesStep = (command: Command): command is Progress =>
+  isWrite(command) && command.op !== 'SaveCheckpoint' && command.op !== 'FailStep';
+
+export const stepNameOf = (write: Progress): string =>
+  write.op === 'SaveCleanUp' && write.tasks.length === 0 ? `${write.name}:withdrawn` : write.name;
+
+export interface SavedStep {
+  readonly name: string;
+  readonly kind: StepKind;
+  /** JSON text. That of a join has only ids and states. */
+  readonly value: string;
+  readonly error: string | undefined;
+  /** The command that began it. */
+  readonly write: Write;
+  /** When a failed step ran. */
+  readonly span?: { readonly fromTs: number; readonly toTs: number };
+}
+
+/** A task as the child of another. */
+interface ParentLink {
+  readonly parent: StepState;
+  readonly spawn: string;
+  readonly isDetached: boolean;
+}
+
+/** A clean-up task, and the task whose end calls for it. */
+interface Owed {
+  readonly parent: StepState;
+  readonly submission: Submission;
+}
+
+/** The steps, waits, children and budget of one task. Its lists are replaced, and never change. */
+export class StepState {
+  readonly id: TaskId;
+  readonly options: TaskOptions;
+  link: ParentLink | undefined;
+  /** Its newest event. */
+  last: TaskEvent;
+  steps: readonly SavedStep[] = [];
+  inbox: readonly CommandOf<'SignalTask'>[] = [];
+  wait: (CommandOf<'WaitTask'> & { readonly untilTs: number }) | undefined;
+  checkpoint: (CommandOf<'SaveCheckpoint'> & { readonly stepsBefore: number }) | undefined;
+  children: readonly StepState[] = [];
+  /** Those of its children that the cluster has made for its race. They stay after its success. */
+  runners: readonly StepState[] = [];
+  firstEnd: { readonly state: TaskState; readonly number: number } | undefined;
+  /** Its newest end, with its budget as the history has it. */
+  lastEnd: { readonly number: number; readonly accounts: StepState['accounts'] } | undefined;
+  /** Why it has to be cancelled. */
+  dismissal: string | undefined;
+  /** Its parent was dead and no longer needed. It is cancelled, unless that parent had left the state by then. */
+  isAbandoned = false;
+  /** A holder has used steps, even if a retry has forgotten them. */
+  hasWritten = false;
+  rewinds = 0;
+  /** The key that its holders would give one step, by the number of rewinds. */
+  readonly keys = new Map<number, string>();
+  /** The failed attempts of each step that is not saved. */
+  readonly failures = new Map<string, number>();
+  /** Set if it is a clean-up task. */
+  cleanUp: Owed | undefined;
+  assignedTs = 0;
+  attemptsBefore = 0;
+  payer: StepState | undefined;
+  /** Its own budget by unit, in millionths. */
+  readonly accounts = new Map<string, { limit: number; spent: number }>();
+  /** The usage of its newest attempt, likewise. */
+  readonly used = new Map<string, number>();
+
+  constructor(first: TaskEvent, options: TaskOptions, link: ParentLink | undefined) {
+    this.id = first.task;
+    this.last = first;
+    this.options = options;
+    this.link = link;
+    this.payer = options.budget === undefined ? link?.parent.payer : this;
+    this.setLimits(options.budget ?? {});
+  }
+
+  get isOverBudget(): boolean {
+    return this.payer !== undefined && [...this.payer.accounts.values()].some(({ limit, spent }) => spent >= limit);
+  }
+
+  /** The clean-up tasks that it has saved, and not withdrawn. */
+  get cleanUps(): readonly Submission[] {
+    const stands = (name: string): boolean => !this.steps.some((step) => step.kind === 'cleanup' && step.name === `${name}:withdrawn`);
+    return this.steps.flatMap(({ name, write }) => (write.op === 'SaveCleanUp' && stands(name) ? write.tasks : []));
+  }
+
+  /** The children that its wait is for. */
+  get joined(): readonly StepState[] {
+    return this.children.filter(({ link }) => this.wait?.names.includes(link?.spawn ?? ''));
+  }
+
+  /** The signal that ends its wait. */
+  get signal(): CommandOf<'SignalTask'> | undefined {
+    return this.inbox.find(({ name }) => this.wait?.kind === 'signal' && this.wait.names.includes(name));
+  }
+
+  /** The outcome that its wait has at any time. */
+  get outcome(): string | undefined {
+    const { wait, signal, joined } = this;
+    if (signal !== undefined) return `{"name":"${signal.name}","value":${signal.value}}`;
+    if (wait?.kind !== 'join' && wait?.kind !== 'race') return undefined;
+    const ends = joined.flatMap(({ id, firstEnd }) => (firstEnd === undefined ? [] : { id, ...firstEnd }));
+    const [winner] = ends.filter(({ state }) => wait.kind === 'race' && state === 'succeeded').toSorted((a, b) => a.number - b.number);
+    if (winner !== undefined) return endsText([winner]);
+    return ends.length === joined.length ? endsText(ends) : undefined;
+  }
+
+  isHeldUnder(fence: number): boolean {
+    return isHeld(this.last.state) && this.last.fence === fence;
+  }
+
+  setLimits(budget: Readonly<Record<string, number>>): void {
+    for (const [unit, limit] of Object.entries(budget))
+      this.accounts.set(unit, { limit: millionths(limit), spent: this.accounts.get(unit)?.spent ?? 0 });
+  }
+}
+
+export const endsText = (ends: unknown): string => JSON.stringify(ends, ['id', 'state']);
+
+export const millionths = (amount: number): number => Math.round(amount * 1e6);
+
+/** Undefined if the state has removed the task. */
+type KeptTask = (id: TaskId) => Pick<Task, 'requires' | 'state'> | undefined;
+
+/**
+ * The layer of `TaskModel` for steps, waits, children and budgets, by the rules of docs/guide/steps.md. It is kept
+ * from commands and events, and uses no code of logbooks. From the state it takes only which tasks were removed,
+ * and which questions are open.
+ */
+export class StepModel {
+  /** Unfinished tasks. */
+  readonly live = new Set<StepState>();
+  /** The clean-up tasks that the cluster has yet to submit, by id. */
+  readonly owed = new Map<string, Owed>();
+  readonly #all = new Map<string, StepState>();
+  /** The runners of the race whose event comes next. */
+  readonly #newRunners: StepState[] = [];
+  #ends = 0;
+
+  of(id: string): StepState | undefined {
+    return this.#all.get(id);
+  }
+
+  /** True if this accepted command, which is not noted yet, brings its task a step further. */
+  isProgress(command: Command): command is Progress {
+    if (!makesStep(command)) return false;
+    const stepState = this.of(command.task);
+    return stepState?.isHeldUnder(command.fence) === true && !stepState.steps.some(({ name }) => name === stepNameOf(command));
+  }
+
+  /** Notes an accepted command, before its events. */
+  onCommand(command: Command, { ts, version }: { readonly ts: number; readonly version: number }, keptTask: KeptTask): void {
+    if (command.op === 'ReviveRows' && command.progress !== undefined)
+      for (const { task } of command.rows) this.#revive(this.of(task), command.from, version, keptTask);
+    const stepState = 'task' in command && command.task !== undefined ? this.of(command.task) : undefined;
+    if (stepState === undefined) return;
+    if ('usage' in command && stepState.isHeldUnder(command.fence)) charge(stepState, command.usage ?? {});
+    stepState.hasWritten ||= isWrite(command);
+    if (command.op === 'SignalTask') stepState.inbox = [...stepState.inbox, command];
+    else if (command.op === 'PutTaskBudget') stepState.setLimits(command.budget);
+    else if (command.op === 'SaveCheckpoint') {
+      const isLate = stepState.checkpoint?.fence === command.fence && stepState.checkpoint.seq > command.seq;
+      if (!isLate) stepState.checkpoint = { ...command, stepsBefore: stepState.steps.length };
+    } else if (command.op === 'FailStep') {
+      const { name, attempt } = command;
+      if (!stepState.steps.some((step) => step.name === name))
+        stepState.failures.set(name, Math.max(attempt, stepState.failures.get(name) ?? 0));
+    } else if (command.op === 'RewindTask') {
+      rewind(stepState, command.from, version);
+      [stepState.wait, stepState.attemptsBefore] = [undefined, stepState.last.attempt];
+    } else if (command.op === 'RetryTask') {
+      this.#retry(stepState, command.from, version, keptTask);
+    } else if (this.isProgress(command)) {
+      stepState.attemptsBefore = stepState.last.attempt - 1;
+      if (command.op === 'WaitTask') stepState.wait = { ...command, untilTs: ts + (command.ms ?? Infinity) };
+      else if (command.op === 'SaveStep') {
+        const span = { fromTs: Math.max(ts - command.ms, stepState.assignedTs), toTs: ts };
+        stepState.steps = [...stepState.steps, { ...stepOf(command), ...(command.error !== undefined && { span }) }];
+        stepState.failures.delete(command.name);
+      } else stepState.steps = [...stepState.steps, stepOf(command)];
+    }
+  }
+
+  /** A row returns as it ended. It learns how its children have ended since, as far as the state has them. */
+  #revive(row: StepState | undefined, from: string | undefined, version: number, keptTask: KeptTask): void {
+    if (row?.lastEnd === undefined) return;
+    for (const [unit, account] of row.lastEnd.accounts) row.accounts.set(unit, { ...account });
+    for (const other of this.#all.values()) if (other.payer === row && other !== row) other.payer = undefined;
+    if (row.options.race !== undefined) row.children = row.runners = [];
+    for (const child of row.children) {
+      const { state } = child.last;
+      if ((child.firstEnd?.number ?? 0) > row.lastEnd.number)
+        child.firstEnd = isTerminal(state) && keptTask(child.id) !== undefined ? { state, number: this.#ends++ } : undefined;
+    }
+    this.#retry(row, row.steps.find(({ name }) => name === from)?.name, version, keptTask);
+    this.live.add(row);
+  }
+
+  /** From version 7, the questions that the task's end has dismissed are asked again. */
+  #retry(stepState: StepState, from: string | undefined, version: number, keptTask: KeptTask): void {
+    const kept = (other: StepState): ReturnType<KeptTask> => (this.of(other.id) === other ? keptTask(other.id) : undefined);
+    rewind(stepState, from, version);
+    if (stepState.payer !== undefined && kept(stepState.payer) === undefined) stepState.payer = undefined;
+    if (version < 7) return;
+    for (const child of stepState.children) {
+      const question = kept(child);
+      if (question?.requires.includes('person') !== true) continue;
+      if (child.dismissal === 'parent_ended') child.dismissal = undefined;
+      if (child.last.state !== 'cancelled' || question.state === 'cancelled') continue;
+      this.#retry(child, undefined, version, keptTask);
+    }
+  }
+
+  onEvent(event: TaskEvent, command: Command): StepState {
+    const known = this.of(event.task);
+    // The id of a removed task may be used again.
+    const stepState = known === undefined || (!this.live.has(known) && event.reason !== 'retried') ? this.#add(event, command) : known;
+    stepState.last = event;
+    if (event.state === 'assigned') stepState.used.clear();
+    if (event.state === 'assigned') stepState.assignedTs = event.ts;
+    if (event.reason === 'woken') wake(stepState);
+    // Its parent is retried, and asks it again.
+    if (event.reason === 'retried' && (command.op !== 'RetryTask' || command.task !== stepState.id)) stepState.firstEnd = undefined;
+    if (event.reason === 'racing') beginRace(stepState, this.#newRunners.splice(0));
+    if (event.reason === 'won' || (event.reason === 'no_winner' && stepState.options.agree === undefined))
+      dismiss(stepState.runners, 'race_lost');
+    if (isTerminal(event.state)) this.#end(stepState, event.state);
+    else this.live.add(stepState);
+    return stepState;
+  }
+
+  #add(event: TaskEvent, command: Command): StepState {
+    const owed = command.op === 'Tick' ? this.owed.get(event.task) : undefined;
+    this.owed.delete(event.task);
+    const { options = {} } =
+      owed?.submission ??
+      commandsIn(command)
+        .flatMap(submissionsIn)
+        .find(({ task }) => task === event.task) ??
+      {};
+    const parent = command.op === 'SpawnTasks' ? this.of(command.task) : undefined;
+    const link = command.op === 'SpawnTasks' ? parent && { parent, spawn: command.name, isDetached: command.detached } : undefined;
+    const stepState = new StepState(event, options, link);
+    if (parent !== undefined) parent.children = [...parent.children, stepState];
+    stepState.cleanUp = owed;
+    if (command.op === 'Tick' && owed === undefined) this.#newRunners.push(stepState);
+    this.#all.set(stepState.id, stepState);
+    return stepState;
+  }
+
+  #end(stepState: StepState, state: TaskState): void {
+    this.live.delete(stepState);
+    stepState.lastEnd = {
+      number: this.#ends++,
+      accounts: new Map([...stepState.accounts].map(([unit, account]) => [unit, { ...account }])),
+    };
+    stepState.firstEnd ??= { state, number: stepState.lastEnd.number };
+    if (state !== 'dead' || stepState.dismissal !== undefined) dismiss(stepState.children, 'parent_ended');
+    else if (stepState.isAbandoned) abandonBelow(stepState);
+    stepState.wait = stepState.dismissal = undefined;
+    if (state === 'cancelled' || state === 'expired')
+      for (const submission of stepState.cleanUps) this.owed.set(submission.task, { parent: stepState, submission });
+    if (state === 'succeeded') stepState.failures.clear();
+    if (state === 'succeeded') [stepState.steps, stepState.inbox, stepState.children, stepState.checkpoint] = [[], [], [], undefined];
+  }
+}
+
+export function stepOf(write: Exclude<Progress, CommandOf<'WaitTask'>>): SavedStep {
+  const name = stepNameOf(write);
+  if (write.op === 'SaveStep') return { name, kind: 'run', value: write.value, error: write.error, write };
+  const ids = write.tasks.map(({ task }) => task);
+  const [kind, value] = write.op === 'SpawnTasks' ? (['spawn', ids] as const) : (['cleanup', ids[0] ?? null] as const);
+  return { name, kind, value: JSON.stringify(value), error: undefined, write };
+}
+
+function beginRace(race: StepState, runners: readonly StepState[]): void {
+  race.children = race.runners = [...race.runners, ...runners];
+  for (const runner of runners) [runner.link, runner.payer] = [{ parent: race, spawn: 'race', isDetached: false }, race.payer];
+}
+
+function wake(stepState: StepState): void {
+  const { wait: write, outcome: value = 'null', signal, joined } = stepState;
+  if (write === undefined) return;
+  if (write.kind === 'race') dismiss(joined, 'race_lost');
+  if (signal !== undefined) stepState.inbox = stepState.inbox.toSpliced(stepState.inbox.indexOf(signal), 1);
+  stepState.steps = [
+    ...stepState.steps,
+    { name: write.name, kind: write.kind === 'race' ? 'join' : write.kind, value, error: undefined, write },
+  ];
+  stepState.wait = undefined;
+}
+
+/** Whether the handler may have begun the later step because of the failure at this place. */
+function mayAnswer({ write, span }: SavedStep, failure: SavedStep, place: number): boolean {
+  if ('seen' in write && write.seen !== undefined) return write.seen > place;
+  return span === undefined || span.fromTs > (failure.span?.toTs ?? 0);
+}
+
+function rewind(stepState: StepState, from: string | undefined, version: number): void {
+  const { steps, children, checkpoint } = stepState;
+  const failed = steps.filter(
+    (step, at) => step.error !== undefined && !steps.slice(at + 1).some((later) => version < 7 || mayAnswer(later, step, at)),
+  );
+  const first = from ?? failed[0]?.name;
+  const count = first === undefined ? steps.length : steps.findIndex(({ name }) => name === first);
+  const discarded = from === undefined ? failed : steps.slice(count);
+  const forgotten = children.filter(({ link }) => discarded.some(({ name }) => name === link?.spawn));
+  dismiss([...forgotten, ...stepState.runners], 'step_forgotten');
+  stepState.steps = steps.filter((step) => !discarded.includes(step));
+  stepState.failures.clear();
+  stepState.children = children.filter((child) => !forgotten.includes(child) && !stepState.runners.includes(child));
+  stepState.runners = [];
+  stepState.attemptsBefore = 0;
+  if (from !== undefined) stepState.rewinds++;
+  if (checkpoint !== undefined && checkpoint.stepsBefore > count) stepState.checkpoint = undefined;
+}
+
+function dismiss(children: readonly StepState[], reason: string): void {
+  for (const child of attached(children)) {
+    if (!isTerminal(child.last.state)) child.dismissal ??= reason;
+    abandonBelow(child);
+  }
+}
+
+function abandonBelow({ last, children }: StepState): void {
+  if (last.state !== 'dead') return;
+  for (const child of attached(children)) {
+    child.isAbandoned = true;
+    abandonBelow(child);
+  }
+}
+
+const attached = (children: readonly StepState[]): readonly StepState[] => children.filter(({ link }) => link?.isDetached === false);
+
+/** A report has the totals of its attempt. */
+function charge({ payer, used }: StepState, usage: Readonly<Record<string, number>>): void {
+  for (const [unit, account] of payer?.accounts ?? []) {
+    const reported = Object.entries(usage).flatMap(([name, amount]) => (name.toLowerCase() === unit.toLowerCase() ? amount : []));
+    const before = used.get(unit) ?? 0;
+    const total = Math.max(before, ...reported.map(millionths));
+    used.set(unit, total);
+    account.spent += total - before;
+  }
+}
