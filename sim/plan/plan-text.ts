@@ -53,9 +53,20 @@ const plainKinds = [
   'erase',
   'archive',
   'batch',
+  'lie',
+  'usurp',
+  'unseat',
+  'nag',
+  'attack',
+  'twist',
+  'betray',
+  'forge',
 ] as const;
-/** The same for lies. A list of their own, because TypeScript matches at most 25 kinds at once against a union. */
-const lyingKinds = ['lie', 'usurp', 'unseat', 'nag', 'attack', 'twist', 'betray', 'forge'] as const;
+type PlainKind = (typeof plainKinds)[number];
+type PlainAction<Kind extends PlainKind = PlainKind> = { [Each in Kind]: { readonly kind: Each; readonly who: readonly Target[] } }[Kind];
+
+/** Generic, because TypeScript matches an object with at most 25 possible kinds against a union. */
+const plainAction = <Kind extends PlainKind>(kind: Kind, who: readonly Target[]): PlainAction<Kind> => ({ kind, who });
 
 /** Reads a plan. The language is described in docs/reference/scenarios.md. @throws ScenarioError */
 export function parsePlan(text: string): Plan {
@@ -218,8 +229,7 @@ export function formatAction(action: Action, own?: readonly string[]): string {
   }
 }
 
-const isPlain = (action: Action): action is Extract<Action, { readonly kind: (typeof plainKinds | typeof lyingKinds)[number] }> =>
-  [...plainKinds, ...lyingKinds].some((kind) => kind === action.kind);
+const isPlain = (action: Action): action is PlainAction => plainKinds.some((kind) => kind === action.kind);
 
 function readHeader(word: string, r: LineReader, line: string): Partial<Plan> {
   switch (word) {
@@ -408,8 +418,6 @@ function readTrigger(r: LineReader, repeats: boolean): NonNullable<Step['on']> {
 
 function readAction(r: LineReader): Action {
   const kind = r.word();
-  const lying = lyingKinds.find((known) => known === kind);
-  if (lying !== undefined) return { kind: lying, who: r.targets() };
   switch (kind) {
     case 'shatter':
     case 'silence':
@@ -454,6 +462,6 @@ function readAction(r: LineReader): Action {
     case 'drift':
       return { kind, who: r.targets(), percent: r.number('%', -50, 100) };
     default:
-      return { kind: plainKinds.find((plain) => plain === kind) ?? r.fail(`unknown action ${kind}`), who: r.targets() };
+      return plainAction(plainKinds.find((plain) => plain === kind) ?? r.fail(`unknown action ${kind}`), r.targets());
   }
 }
