@@ -1,6 +1,7 @@
 import { dateAt } from '../../src/core/dates.ts';
 import { element, escape, gutterOf, hint, picture, short, shortName, text, widthOf } from './markup.ts';
 import { styleSheet, termColour } from './style.ts';
+import { drawTermSwatch } from './term-swatch.ts';
 
 /** An event during a split, as `/v1/partition/history` has it. */
 export interface Happening {
@@ -45,6 +46,7 @@ export interface SplitLane {
 
 /** Each lane has a bar for the node's state and leader, and a thin line for each peer that it hears. */
 const barHeight = 24;
+const leaderOutline = '#10141c';
 const lineHeight = 5;
 const laneGap = 20;
 const commitHeight = 90;
@@ -211,11 +213,10 @@ function drawLane(name: string, names: readonly string[], record: SplitRecord | 
     .filter(({ value }) => value.startsWith(`${name} `))
     .map(({ from, to, value }) => {
       const term = value.split(' ').at(-1) ?? '';
-      const words = `leader · term ${term}`;
-      return (
-        bar(from, to, { fill: termColour(Number(term)) }) +
-        (widthOf(words) < to - from ? text((from + to) / 2, top + 16, 'onbar', words) : '')
-      );
+      const fitting = [`leader · term ${term}`, 'leader'].find((words) => widthOf(words) < to - from);
+      // The outline sets a leader apart from the states, whose colours may resemble that of its term.
+      const outlined = bar(from, to, { fill: termColour(Number(term)), stroke: leaderOutline });
+      return outlined + (fitting === undefined ? '' : text((from + to) / 2, top + 16, 'onbar', fitting));
     });
   const peers = names.filter((peer) => peer !== name);
   const lines = peers.map((peer, i) => {
@@ -295,7 +296,8 @@ function drawLegend(left: number, y: number): string {
   const lines = [
     element('line', { class: 'hears', x1: at, x2: at + 22, y1: y - 4, y2: y - 4 }) + text(at + 28, y, 'small', 'hears this peer'),
     element('line', { class: 'deaf', x1: at + 130, x2: at + 152, y1: y - 4, y2: y - 4 }) + text(at + 158, y, 'small', 'does not'),
-    element('rect', { fill: termColour(1), x: at + 230, y: y - 11, width: 22, height: 12 }) +
+    drawTermSwatch(at + 230, y - 11, 12) +
+      element('rect', { x: at + 230, y: y - 11, width: 22, height: 12, fill: 'none', stroke: leaderOutline }) +
       text(at + 258, y, 'small', 'leads, coloured by term'),
   ];
   return [...boxes, ...lines].join('');

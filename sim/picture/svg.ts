@@ -4,7 +4,8 @@ import { element, escape, hint, short, text, widthOf } from './markup.ts';
 import type { Recording } from './recording.ts';
 import type { Mark } from '../trace.ts';
 import { drawRunLanes, hasMessageLines } from './run-lanes.ts';
-import { styleSheet, termColour } from './style.ts';
+import { styleSheet } from './style.ts';
+import { drawTermSwatch } from './term-swatch.ts';
 import { isFailure } from '../run.ts';
 
 /**
@@ -48,8 +49,8 @@ function drawLegend(marks: readonly Mark[], { left, legendY: y }: Layout, drawsM
     element('rect', { ...of, x: 0, y: -height + 1, width: 22, height, rx: 2 });
   const kinds = new Set(marks.map(({ kind, atUs }) => (kind === 'start' && atUs === 0 ? '' : kind)));
   const entries: readonly (readonly [sign: string, words: string, kind?: string])[] = [
-    [box({ class: 'band', fill: termColour(1) }), 'up, coloured by term'],
-    [box({ fill: termColour(1) }), 'leader'],
+    [drawTermSwatch(0, -13, 16), 'leader; each term has its colour'],
+    [drawTermSwatch(0, -11, 12, { class: 'band' }), 'not leading'],
     [box({ class: 'down' }, 6), 'down', 'crash'],
     [box({ fill: 'url(#paused)' }), 'paused', 'pause'],
     [box({ class: 'strip' }), 'links cut', 'cut'],
