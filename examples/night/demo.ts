@@ -1,15 +1,12 @@
 import '../../src/core/polyfill.ts';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../daemon/cli/errors.ts';
-import { quoted } from '../../daemon/cli/suggestions.ts';
 import { ProcessCluster, steady } from '../../test/support/processes/process-cluster.ts';
+import { installStandIn } from './install-stand-in.ts';
 import { landBeforeLunch } from './lunch.ts';
 import { checkMorning } from './morning.ts';
-import { Night, type NightOptions } from './night.ts';
+import { Night } from './night.ts';
 
 // `npm run demo:agents`: the night with a stand-in for every tool. With `--keep`, the cluster stays until Ctrl-C.
 
@@ -17,18 +14,12 @@ const { values: flags } = parseArgs({ options: { keep: { type: 'boolean' } } });
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
 const say = (text: string): void => print(`${process.uptime().toFixed(0).padStart(4)} s  ${text}`);
 
-const install: NightOptions['install'] = (_tool, url, { root, env }) => {
-  const standIn = [process.execPath, fileURLToPath(new URL('./stand-in.js', import.meta.url))];
-  writeFileSync(join(root, 'claude'), `#!/bin/sh\nexec ${standIn.map(quoted).join(' ')} "$@"\n`, { mode: 0o755 });
-  return { preset: 'claude', args: [], env: { ...env, MODEL_URL: url } };
-};
-
 // The listeners stay, because npm passes a Ctrl-C on a second time.
 const stop = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort());
 const stopped = once(stop.signal, 'abort').then(() => 130);
 const cluster = await ProcessCluster.up(3, ...steady);
-const night = new Night({ cluster, install, limitMs: 10_000, say });
+const night = new Night({ cluster, install: installStandIn, limitMs: 10_000, say });
 
 async function show(): Promise<number> {
   say('3 nodes are up');

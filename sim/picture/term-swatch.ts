@@ -4,7 +4,7 @@ import { termColour } from './style.ts';
 const terms = [1, 2, 3, 4];
 const width = 22;
 
-/** Draws the sign of a legend for bars that have their term's colour. One colour alone would seem to be the only one. */
+/** Draws the sign of a legend for bars that have their term's colour. A single colour would mislead. */
 export const drawTermSwatch = (x: number, y: number, height: number, more: Readonly<Record<string, string>> = {}): string =>
   terms
     .map((term, i) =>
