@@ -259,7 +259,9 @@ function withIndexCell(file: ListFile, rows: readonly LineCells[]): readonly Lin
   if (header === undefined || !/^"[^\r\n]*\r?\n"\d+"/.test(file.head)) return rows;
   // A cell may have a delimiter after an escaped quote. That is refused later, with its cause.
   const numbered = data.filter(({ cells }) => /^\d+$/.test(cells[0] ?? '') && cells.length === header.cells.length + 1);
-  const hasIndex = 2 * numbered.length > data.length && numbered.some(({ cells }) => isFilled(cells.at(-1) ?? ''));
+  // Other programs end each row with a delimiter, and R quotes an empty cell.
+  const hasLastCell = numbered.some(({ cells }) => isFilled(cells.at(-1) ?? '')) || /[,;\t ]""\r?\n/.test(file.head);
+  const hasIndex = 2 * numbered.length > data.length && hasLastCell;
   return hasIndex ? [{ ...header, cells: ['', ...header.cells] }, ...data] : rows;
 }
 

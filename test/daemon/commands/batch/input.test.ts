@@ -59,6 +59,8 @@ describe('the payloads of a file', () => {
         { '': '1', name: 'Al' },
       ],
     ],
+    ['"a"\t"b"\n"1"\t"x"\t""\n', 'list.tsv', [{ '': '1', a: 'x', b: '' }]],
+    ['"a","b"\n"1","x",\n', 'list.csv', [{ a: '1', b: 'x' }]],
     ['"","a","b"\n"Fiat",1,2\n', 'list.csv', [{ '': 'Fiat', a: '1', b: '2' }]],
     ['"a" "b"\n"1" "x y" 2\n', 'list.csv', [{ '': '1', a: 'x y', b: '2' }]],
     ['Our customers\nname,city\nAcme,Boston', 'list.csv', [{ name: 'Acme', city: 'Boston' }]],
