@@ -14,6 +14,9 @@ const usualPieces = new RegExp(
   'gu',
 );
 
+/** People set a context to a multiple of one of these. By chance, 2 % of all counts are near such a multiple. */
+const contextSteps = [1000, 1024];
+
 /**
  * Judges by two signs: the count is too low for the text, and it is a usual length of a context. One sign alone may be
  * chance, or a server that doesn't count cached tokens.
@@ -24,7 +27,8 @@ export function signsOfCut({ messages }: ChatRequest, counted: number): 'none' |
     counted < messages.reduce((sum, { content }) => sum + (content.match(pattern)?.length ?? 0), 0);
   const isRound = Math.abs(counted - 2 ** Math.round(Math.log2(counted))) <= slack;
   if (isRound) return isBelow(pieces) ? 'both' : 'one';
-  return isBelow(usualPieces) ? 'one' : 'none';
+  const isNearStep = contextSteps.some((step) => Math.abs(counted - step * Math.round(counted / step)) <= slack);
+  return isNearStep || isBelow(usualPieces) ? 'one' : 'none';
 }
 
 const padding = ' 1'.repeat(8 * slack);

@@ -221,6 +221,8 @@ describe('model: a worker @slow', () => {
   for (const [language, text, context, state, requests] of [
     ['Chinese', '这家酒店的位置很好，'.repeat(1610), 5002, 'dead', 2],
     ['Japanese', 'このホテルはとてもきれいでした。'.repeat(1000), 4500, 'dead', 2],
+    ['Thai', 'สวัสดีครับ'.repeat(1610), 5002, 'dead', 2],
+    ['Hindi', 'नमस्ते '.repeat(2300), 6144, 'dead', 2],
     ['Chinese', '这家酒店的位置很好，'.repeat(1610), Infinity, 'succeeded', 1],
   ] as const)
     it(`ends a row in ${language} as ${state} if the server reads ${context} tokens`, async () => {
