@@ -49,6 +49,8 @@ export async function prepareChanges(
     caveats: await environmentWarnings({ options, repository }, env),
   };
   log(`each task runs ${subfolder === '' ? 'at the top' : `in ${subfolder}`} of a worktree of its own, in ${repository.workFolder}`);
+  if (sandbox !== undefined)
+    log('git in the sandbox has your history and branches, but not your remotes, hooks, aliases and other settings');
   for await (const warning of warningsOf(parts, start)) log(`warning: ${warning}`);
   for (const warning of parts.caveats) log(`warning: ${warning}`);
   const sweepNow = (): void => void sweep(repository, Date.now(), log).then(() => setTimeout(sweepNow, sweepEveryMs).unref());

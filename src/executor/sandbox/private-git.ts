@@ -1,5 +1,5 @@
 import { cp, mkdir, rename, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isThere, readIfThere } from '../../storage/files.ts';
 import type { Repository } from '../git/repository.ts';
 import { removeFolder } from '../process/untrusted-files.ts';
@@ -17,7 +17,7 @@ const quoted = (value: string): string => `"${value.replaceAll(/["\\]/g, String.
 /** Creates the private repository at `folder` unless it exists, and renews its refs. No command may be running. */
 export async function furnishPrivateGit(folder: string, ownGitFolder: string, repository: Repository, share: GitShare): Promise<void> {
   if (!(await isThere(folder))) await create(folder, ownGitFolder, repository, share);
-  const listing = ['for-each-ref', '--format=%(objectname) %(refname)', 'refs/heads', 'refs/tags', 'refs/remotes'];
+  const listing = ['for-each-ref', '--format=%(objectname) %(refname)', 'refs/heads', 'refs/tags', 'refs/remotes', 'refs/notes'];
   const { bytes } = await repository.git.printed(listing);
   const refs = join(folder, 'packed-refs');
   await removeFolder(refs);
@@ -45,6 +45,13 @@ async function create(folder: string, ownGitFolder: string, { git }: Repository,
     'info/exclude': excludes.join('\n'),
   };
   for (const [name, text] of Object.entries(files)) await writeFile(join(draft, name), text);
+  // `packed-refs` can't hold the symbolic ref that names a remote's default branch.
+  for (const line of await git.lines(['for-each-ref', '--format=%(refname) %(symref)', 'refs/remotes/*/HEAD'])) {
+    const [name, target] = line.split(' ');
+    if (!name || !target) continue;
+    await mkdir(dirname(join(draft, name)), { recursive: true });
+    await writeFile(join(draft, name), `ref: ${target}\n`);
+  }
   // Git compares the time of the index with those of the files.
   const copies = { index: ownGitFolder, shallow: share.folder, 'info/attributes': share.folder };
   for (const [name, from] of Object.entries(copies))

@@ -138,11 +138,14 @@ describe('end to end: --sandbox, with real bubblewrap as an ordinary user', func
 
   it('gives commands a private repository, also with SHA-256, and leaves out the placeholders of a killed tool', async () => {
     const script = `set -e
+      git symbolic-ref refs/remotes/origin/HEAD; git show-ref --verify refs/notes/commits
       git log --oneline; git mv price cost; git rm -q gone; echo 2 > kept; git checkout -- kept
       git stash -q; git stash pop -q; echo > forced; git add --force forced; git checkout -qb mine; git commit -qm Mine
       : > .bashrc; chmod 444 .bashrc; : > .gitkeep; quorate step save 1`;
     const preparation = `rm -rf .git; git init -q --object-format=sha256; echo 1 | tee gone > kept; echo forced > .gitignore
-      git config user.name Test; git config user.email test@example.org`;
+      git config user.name Test; git config user.email test@example.org
+      git commit -q --allow-empty -m Old; git notes add -m Note; git update-ref refs/remotes/origin/main HEAD
+      git symbolic-ref refs/remotes/origin/HEAD refs/remotes/origin/main`;
 
     const { result, error } = await taskIn('private', preparation, script);
 
@@ -165,6 +168,7 @@ describe('end to end: --sandbox, with real bubblewrap as an ordinary user', func
     expect(result.summary).to.equal('mirror\nmirror');
     const log = await host.must(`${run} --sandbox-read ~/.npmrc --exec true; quorate agent logs; quorate agent stop`);
     expect(log).to.match(/if tasks need them, add --sandbox-read .+\/\.yarnrc/);
+    expect(log).to.contain('but not your remotes, hooks, aliases');
   });
 
   it('lets no command write the verdict of a check', async () => {
