@@ -4,21 +4,22 @@ import { landingAnswer, type LandingItem, type startedLandingAnswer } from '../.
 import { taskArgument } from '../../../src/core/ids.ts';
 import { lookupsMs } from '../../../src/core/landing.ts';
 import { isTerminal, taskStates } from '../../../src/tasks/task.ts';
-import { taskPath } from '../../cli/answers/tasks.ts';
+import { taskPath, taskSchema } from '../../cli/answers/tasks.ts';
 import { CliError, exitCodes, interrupted } from '../../cli/errors.ts';
 import { shortError } from '../../cli/facts.ts';
 import { pause } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { quoted } from '../../cli/suggestions.ts';
+import { ProgressLine, reasonMs, tellWhyItWaits } from '../batch/progress.ts';
 
 type ShownLanding = z.infer<typeof startedLandingAnswer>;
 
-const taskSchema = z.object({ state: z.enum(taskStates), error: z.string().nullish() });
+const endSchema = z.object({ state: z.enum(taskStates), error: z.string().nullish() });
 
-const [pollMs, unclaimedMs] = [500, 10_000];
+const pollMs = 500;
 
 export async function hasLandingEnded(id: string, { http }: Session): Promise<boolean> {
-  return isTerminal(taskSchema.parse(await http.persistent('GET', taskPath(id), {})).state);
+  return isTerminal(endSchema.parse(await http.persistent('GET', taskPath(id), {})).state);
 }
 
 /** Prints each step of each change, until the landing has ended or only approvals can move it. @throws CliError */
@@ -33,15 +34,21 @@ export async function followLanding(started: ShownLanding & { readonly id: strin
     if (shown.get(topic) !== line) printer.note(line);
     shown.set(topic, line);
   };
+  const reasons = new ProgressLine(context);
   const endMs = performance.now() + (settings.givenTimeoutMs ?? Infinity);
-  for (let claimedMs = performance.now(); !context.interrupt.aborted; await pause(pollMs + 50 * started.items.length, context.interrupt)) {
+  for (
+    let reasonAtMs = performance.now() + reasonMs;
+    !context.interrupt.aborted;
+    await pause(pollMs + 50 * started.items.length, context.interrupt)
+  ) {
     // The task first, so that the items of a task that has ended are final.
-    const { state, error } = taskSchema.parse(await http.persistent('GET', taskPath(id), {}));
+    const { state, error } = endSchema.parse(await http.persistent('GET', taskPath(id), {}));
     const { items } = landingAnswer.parse(await http.persistent('GET', `${taskPath(id)}/landing`, { patienceMs: lookupsMs }));
     for (const item of items) say(item.id, lineOf(item));
-    if (state !== 'pending' || items.some((item) => item.state === 'revising')) claimedMs = performance.now();
-    if (performance.now() - claimedMs > unclaimedMs)
-      say(id, `The landing waits for a worker; see \`quorate explain task ${taskArgument(id)}\``);
+    if (performance.now() >= reasonAtMs) {
+      reasonAtMs = performance.now() + reasonMs;
+      await tellWhyUnclaimed(id, items, session, reasons);
+    }
     const hasEnded = isTerminal(state);
     if (hasEnded || (state === 'blocked' && needsOnlyApprovals(items))) {
       // A landing also compares its notes with the target before it waits.
@@ -55,6 +62,14 @@ export async function followLanding(started: ShownLanding & { readonly id: strin
     if (performance.now() > endMs) throw new CliError(exitCodes.error, 'not all changes have landed within --timeout', goesOn);
   }
   throw interrupted(goesOn);
+}
+
+/** A landing waits for a worker itself, or for one that takes a resolution. */
+async function tellWhyUnclaimed(id: string, items: readonly LandingItem[], { http, context }: Session, line: ProgressLine): Promise<void> {
+  const awaited = items.find(({ state }) => state === 'revising')?.task ?? id;
+  const task = taskSchema.safeParse(await http.request('GET', taskPath(awaited)).catch(() => undefined)).data;
+  // A landing that is blocked pauses between two passes, and its items say why.
+  if (task !== undefined && (awaited !== id || task.state === 'pending')) await tellWhyItWaits(task, context, line);
 }
 
 const lineOf = ({ id, state, detail }: LandingItem): string => `${id}  ${state}${detail === undefined ? '' : `  ${detail.split('\n')[0]}`}`;

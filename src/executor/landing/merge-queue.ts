@@ -129,7 +129,8 @@ export class MergeQueue implements LandingWay {
     }
     const failure = this.#tipVerdict?.failure;
     if (failure === undefined) return false;
-    const detail = `${target.onto} is red: it fails the check without any change, so the queue waits for a fix. ${failure}`;
+    const detail =
+      target.refusal ?? `${target.onto} is red: it fails the check without any change, so the queue waits for a fix. ${failure}`;
     await link.report(item, { state: 'blocked', detail });
     return true;
   }

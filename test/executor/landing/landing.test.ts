@@ -64,6 +64,28 @@ describe('landing @slow', () => {
     expect([...ownRefs(shop.remote), ...ownRefs(shop.first)]).to.deep.equal([]);
   });
 
+  it('says for which worker it waits', async () => {
+    const first = await worker(shop.first);
+    await approvedNight('touch one');
+    await first.stop('SIGTERM');
+
+    const { err } = await land('--timeout 4s');
+
+    expect(err).to.match(/land-\w+ waits at gate agent/);
+  });
+
+  it("blames no green branch of the user's for changes that no longer fit it", async () => {
+    await worker(shop.first);
+    await approvedNight('touch cat', 'touch other');
+    await line('land night-1 --onto main --wait');
+    shop.commit(shop.first, { dog: '' });
+
+    const { code, out } = await line('land night-2 --onto main --wait');
+
+    expect(code).to.equal(1);
+    expect(out).to.contain('blocked').and.contain('main with the changes on quorate/landed/main fails').and.not.contain('is red');
+  });
+
   it('lands a change once if its worker is killed between the push and the record', async () => {
     const first = await worker(shop.first, '--push', 'origin', '--ttl', '3s');
     await approvedNight('echo 2 >> price.txt');
