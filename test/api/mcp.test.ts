@@ -126,6 +126,8 @@ describe('api: MCP', () => {
 
       expect(Date.parse(work?.leaseUntil ?? '') - Date.now()).to.be.within(14 * 60_000, 15 * 60_000);
       expect(report).to.deep.include({ cancelRequested: false, budgetLeft: { usd: 10 } });
+      // The leader passes progress on at its next tick.
+      await until('the progress', () => [...local.node.service.allProgress()].find(({ task }) => task === 'b1'));
       expect(await other('colleagues', { capabilities: ['b'] }))
         .to.have.nested.property('items[0]')
         .that.deep.includes({ name: 'cy', note: 'careful', holds: [{ id: 'b1', title: 'B', progress: 0.5 }] });
