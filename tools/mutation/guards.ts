@@ -14,7 +14,7 @@ const presence = 'executor/landing/presence';
 const holder = 'api/landings/holder';
 
 const guards: readonly Guard[] = [
-  ['the diff is computed again', shown, '!isSameOrAbsent(patch, await', 'false && (await', 'forged files'],
+  ['the diff is computed again', shown, '!isSameOrAbsent(patch, diff.patch)', 'false', 'forged files'],
   ['a missing diff must be too large', shown, 'shown === real', 'true', 'forged files'],
   ['the base is the only parent', shown, 'parents.join() !== base', 'false', 'forged files'],
   ['the size is computed again', shown, '!isSameSize(shown,', 'false && (', 'forged files'],

@@ -8,7 +8,7 @@ import type { Change, Revision } from '../../contract/change.ts';
 import { plainTextOf } from '../../contract/prompt.ts';
 import type { Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
-import { changedPaths, sizeOf, someOf } from '../git/diff.ts';
+import { changedPaths, type Diff, diffOf, someOf } from '../git/diff.ts';
 import { baseAfterTurn } from '../git/moved-base.ts';
 import { branchOf, branchRef, saveRef } from '../git/refs.ts';
 import { makePlainFolder } from '../process/untrusted-files.ts';
@@ -195,11 +195,12 @@ export class ChangeRun {
     if (isUnchanged && origin.race !== undefined) throw new FatalTaskError(`no changes, which wins no race: ${answer}`);
     const branch = branchOf(repository.branchPrefix, origin.worktree, verdict.fence);
     await repository.publish(verdict.commit, branchRef(branch));
-    const change = { ...(await this.#changeOf(verdict.commit, verdict)), branch, pushed: repository.target && true };
+    const { facts, patch } = await this.#changeOf(verdict.commit, verdict);
+    const change = { ...facts, branch, pushed: repository.target && true };
     // Without a changed file the commit is the base, which no judge is shown.
     const vote =
       (options.vote || this.#revision?.landing?.vote === true) && change.files > 0 ? await openVote(this.#execution, change) : undefined;
-    await this.#handIn({ ...change, vote, answer }, verdict);
+    await this.#handIn({ ...change, vote, answer }, patch, verdict);
     const { base, commit, files, added, removed } = change;
     const leftOut = await this.#opened.snapshots.files.leftOut();
     if (leftOut.length > 0) note(`git ignores these new files, so the commit lacks them: ${someOf(leftOut)}`);
@@ -218,33 +219,28 @@ export class ChangeRun {
     const { git } = this.#parts.repository;
     const [{ commit }, last] = [this.#keeper.progress, this.#verdict];
     const verdict = last !== undefined && (await changedPaths(git, last.commit, commit)).length === 0 ? last : undefined;
-    await this.#handIn(await this.#changeOf(verdict?.commit ?? commit, verdict), verdict);
+    const { facts, patch } = await this.#changeOf(verdict?.commit ?? commit, verdict);
+    await this.#handIn(facts, patch, verdict);
   }
 
-  async #changeOf(commit: string, verdict: Verdict | undefined): Promise<Change> {
+  async #changeOf(commit: string, verdict: Verdict | undefined): Promise<{ readonly facts: Change } & Pick<Diff, 'patch'>> {
     const { repository } = this.#parts;
     const [{ worktree }, base] = [this.#opened.origin, this.#base];
     const check =
       verdict?.command === undefined
         ? undefined
         : { command: verdict.command, passed: verdict.failure === undefined, rounds: verdict.round };
-    return {
-      repository: repository.name,
-      worktree,
-      base,
-      commit,
-      ...(await sizeOf(repository.git, base, commit)),
-      check,
-    };
+    const { size, patch } = await diffOf(repository.git, base, commit);
+    return { facts: { repository: repository.name, worktree, base, commit, ...size, check }, patch };
   }
 
-  async #handIn(change: Change, verdict: Verdict | undefined): Promise<void> {
+  async #handIn(change: Change, patch: Diff['patch'], verdict: Verdict | undefined): Promise<void> {
     const { repository } = this.#parts;
     const earlier = this.#isResolution ? this.#revision : undefined;
     const hasEarlier = earlier !== undefined && (await repository.find(earlier.commit, earlier.worktree)) !== undefined;
-    const { size, patch } = hasEarlier ? await resolutionOf(repository, earlier, change) : {};
+    const { size, patch: ownPatch } = hasEarlier ? await resolutionOf(repository, earlier, change) : {};
     const resolution = earlier && size && { of: earlier.of, rounds: this.#keeper.progress.round, ...size };
-    await handIn(this.#execution, repository.git, { ...change, resolution }, verdict, patch);
+    await handIn(this.#execution, { ...change, resolution }, patch, verdict, ownPatch);
   }
 
   get #isResolution(): boolean {

@@ -2,19 +2,16 @@ import { type Change, changeFiles } from '../../contract/change.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import type { Execution } from '../execution/execution.ts';
-import { patchOf } from '../git/diff.ts';
-import type { Git } from '../git/git.ts';
 import type { CommandEnd } from './flag-command.ts';
 
 /** Attaches the files of a change. If its queue keeps none, the task still ends, because git has the work. */
 export async function handIn(
   { context, note }: Execution,
-  git: Git,
   change: Change,
+  patch: Uint8Array | undefined,
   check: CommandEnd | undefined,
   resolution?: Uint8Array,
 ): Promise<void> {
-  const patch = await patchOf(git, change.base, change.commit);
   const inGit = `only git has it, in ${change.branch ?? change.commit}`;
   if (patch === undefined) note(`the diff is over 8 MiB, so ${inGit}`);
   const log = [check?.output.trimEnd(), check?.failure].filter(Boolean).join('\n');

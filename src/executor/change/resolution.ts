@@ -1,6 +1,6 @@
 import type { Change } from '../../contract/change.ts';
 import { fileBounds } from '../../state/bounds.ts';
-import { changedPaths, patchOf, sizeOf } from '../git/diff.ts';
+import { changedPaths, diffOf } from '../git/diff.ts';
 import { replayChange } from '../git/merge.ts';
 import { readablePath } from '../git/quoted-path.ts';
 import type { Repository } from '../git/repository.ts';
@@ -32,9 +32,10 @@ export async function resolutionOf(
   // Of a binary or a deleted file, git keeps one side without markers. The patch must show what the other side loses.
   const untouched = conflicts.filter((path) => !touched.includes(path)).map((path) => `:(literal)${readablePath(path)}`);
   const sides = untouched.length === 0 ? [] : [base, earlier.commit];
-  const parts = await Promise.all([patchOf(git, replayed, commit), ...sides.map((side) => patchOf(git, side, commit, '--', ...untouched))]);
+  const diffs = await Promise.all([diffOf(git, replayed, commit), ...sides.map((side) => diffOf(git, side, commit, '--', ...untouched))]);
+  const parts = diffs.map((diff) => diff.patch);
   const patch = parts.every((part) => part !== undefined) ? Buffer.concat(parts) : undefined;
-  const size = await sizeOf(git, replayed, commit);
+  const [{ size }] = diffs;
   const dropped = await droppedEdits(git, earlier, { base, commit }, { touched, conflicts });
   return {
     size: { ...size, files: size.files + untouched.length, untouched: untouched.length || undefined, dropped: dropped.length || undefined },

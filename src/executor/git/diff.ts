@@ -8,16 +8,6 @@ import { readablePath } from './quoted-path.ts';
 // It obeys `ignore` in `.gitmodules`, which would hide a submodule's new commit from reviewers.
 const diffTree = ['diff-tree', '-r', '--ignore-submodules=none'];
 
-export async function sizeOf(git: Git, from: string, to: string): Promise<Pick<Change, 'files' | 'added' | 'removed'>> {
-  const line = await git.run([...diffTree, '-M', '--shortstat', from, to]);
-  const count = (word: string): number => Number(new RegExp(`(\\d+) ${word}`).exec(line)?.[1] ?? 0);
-  // Git counts no line of a file that it takes for binary.
-  const { revealed = [] } = (await readablePatchOf(git, from, to, [])) ?? {};
-  const lines = revealed.flatMap((section) => section.split('\n@@ ').slice(1)).flatMap((hunk) => hunk.split('\n').slice(1));
-  const countRevealed = (sign: string): number => lines.filter((each) => each.startsWith(sign)).length;
-  return { files: count('file'), added: count('insertion') + countRevealed('+'), removed: count('deletion') + countRevealed('-') };
-}
-
 /** The commits among these that add and remove as many lines in these paths as `model` does. */
 export async function sizedLike(git: Git, model: string, commits: readonly string[], pathspecs: readonly string[]): Promise<string[]> {
   const listed = await git.run([...diffTree, '--shortstat', '--stdin', '--', ...pathspecs], `${[model, ...commits].join('\n')}\n`);
@@ -25,9 +15,22 @@ export async function sizedLike(git: Git, model: string, commits: readonly strin
   return commits.filter((commit) => sizes.get(commit) === sizes.get(model));
 }
 
-/** Shows text as text, whatever git takes it for. Undefined if it is too large to attach. */
-export async function patchOf(git: Git, from: string, to: string, ...filter: string[]): Promise<Uint8Array | undefined> {
-  return (await readablePatchOf(git, from, to, filter))?.patch;
+export interface Diff {
+  readonly size: Pick<Change, 'files' | 'added' | 'removed'>;
+  /** Shows text as text, whatever git takes it for. Undefined if it is too large to attach. */
+  readonly patch: Uint8Array | undefined;
+}
+
+/** `filter` has `--` and pathspecs. */
+export async function diffOf(git: Git, from: string, to: string, ...filter: string[]): Promise<Diff> {
+  const line = await git.run([...diffTree, '-M', '--shortstat', from, to, ...filter]);
+  const count = (word: string): number => Number(new RegExp(`(\\d+) ${word}`).exec(line)?.[1] ?? 0);
+  const { patch, revealed = [] } = (await readablePatchOf(git, from, to, filter)) ?? {};
+  // Git counts no line of a file that it takes for binary.
+  const lines = revealed.flatMap((section) => section.split('\n@@ ').slice(1)).flatMap((hunk) => hunk.split('\n').slice(1));
+  const countRevealed = (sign: string): number => lines.filter((each) => each.startsWith(sign)).length;
+  const size = { files: count('file'), added: count('insertion') + countRevealed('+'), removed: count('deletion') + countRevealed('-') };
+  return { size, patch };
 }
 
 /** `revealed` are the sections of the patch that git would have printed as binary. */

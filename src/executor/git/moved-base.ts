@@ -1,6 +1,6 @@
 import { commitSchema } from '../../contract/change.ts';
 import { isThere } from '../../storage/files.ts';
-import { sizeOf } from './diff.ts';
+import { diffOf } from './diff.ts';
 import type { Confine, Git } from './git.ts';
 import { ownGitFolderOf } from './own-git-folder.ts';
 import { branchRef, landedBranchOf } from './refs.ts';
@@ -31,7 +31,8 @@ export async function baseAfterTurn(
   const moved = claimed && (await git.ask(['merge-base', claimed, ...lines]));
   if (moved === undefined || moved === base || !(await repository.isAncestor(base, moved))) return base;
   // After `git reset --soft`, the files lack the newer commits, and the change would undo those.
-  const [before, after] = [await sizeOf(git, base, tree), await sizeOf(git, moved, tree)];
+  const { size: before } = await diffOf(git, base, tree);
+  const { size: after } = await diffOf(git, moved, tree);
   return after.files + after.added + after.removed <= before.files + before.added + before.removed ? moved : base;
 }
 

@@ -6,7 +6,7 @@ import { type Change, changeFiles, revisionSchema } from '../../contract/change.
 import type { ChangeAnswer } from '../../contract/reviews.ts';
 import { lacksCommit } from '../change/messages.ts';
 import { type Resolution, resolutionOf } from '../change/resolution.ts';
-import { isSamePatch, patchOf, sizeOf } from '../git/diff.ts';
+import { isSamePatch, diffOf } from '../git/diff.ts';
 import { GitError } from '../git/git.ts';
 import { hiddenTextIn, sectionsOf } from '../git/hidden-text.ts';
 import type { Repository } from '../git/repository.ts';
@@ -57,8 +57,9 @@ export class ShownChanges {
     const { parents } = await repository.read(commit);
     if (commit !== base && parents.join() !== base) throw mismatch(shown, 'the base');
     const patch = await this.#patchOf(shown);
-    if (!isSameOrAbsent(patch, await patchOf(repository.git, base, commit))) throw await this.#faultOfPatch(shown, patch);
-    if (!isSameSize(shown, await sizeOf(repository.git, base, commit))) throw mismatch(shown, 'the size');
+    const diff = await diffOf(repository.git, base, commit);
+    if (!isSameOrAbsent(patch, diff.patch)) throw await this.#faultOfPatch(shown, patch);
+    if (!isSameSize(shown, diff.size)) throw mismatch(shown, 'the size');
     const size = shown.resolution && (await this.#verifyResolution(shown, shown.resolution, { base, commit }, hasLanded));
     return { base, commit, dropped: size?.dropped };
   }

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { isSamePatch, patchOf, sizeOf } from '../../../src/executor/git/diff.ts';
+import { diffOf, isSamePatch } from '../../../src/executor/git/diff.ts';
 import { Git } from '../../../src/executor/git/git.ts';
 import { Shop } from '../../support/executor/shop.ts';
 
@@ -37,8 +37,8 @@ describe('git: a patch @slow', () => {
     const commit = shop.commit(shop.first, files);
     const git = new Git(shop.first, shop.env);
 
-    const patch = Buffer.from((await patchOf(git, shop.base, commit)) ?? []);
-    const size = await sizeOf(git, shop.base, commit);
+    const { size, patch: bytes = [] } = await diffOf(git, shop.base, commit);
+    const patch = Buffer.from(bytes);
     writeFileSync(join(shop.root, 'patch'), patch);
     shop.git(shop.second, 'apply', '--index', join(shop.root, 'patch'));
     const trees = [shop.git(shop.second, 'write-tree'), shop.git(shop.first, 'write-tree')];
@@ -60,7 +60,7 @@ describe('git: a patch @slow', () => {
     const shop = new Shop({ '.gitmodules': '[submodule "lib"]\npath = lib\nurl = ../lib\nignore = all\n' });
     shop.git(shop.first, 'update-index', '--add', '--cacheinfo', `160000,${shop.base},lib`);
 
-    const patch = await patchOf(new Git(shop.first, shop.env), shop.base, shop.git(shop.first, 'write-tree'));
+    const { patch } = await diffOf(new Git(shop.first, shop.env), shop.base, shop.git(shop.first, 'write-tree'));
     shop.remove();
 
     expect(Buffer.from(patch ?? []).toString()).to.contain(`+Subproject commit ${shop.base}`);
