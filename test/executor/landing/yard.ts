@@ -499,8 +499,10 @@ export class Yard {
 
   /** Rule 2: a landing ends, or says that it waits for an approval. */
   async #follow(id: string): Promise<{ readonly items: readonly LandingItem[]; readonly isConfirmed: boolean }> {
-    for (let looks = 0; looks < 3000; looks++) {
+    for (let idleLooks = 0; idleLooks < 3000; ) {
       const { state, error } = await this.#client.tasks.get(id);
+      // The time that git takes depends on the machine.
+      if (state !== 'running') idleLooks++;
       const items = isTerminal(state) || state === 'blocked' ? await this.#items(id) : undefined;
       if (isTerminal(state)) this.diary.push(`  the landing is ${state} ${error ?? ''}`);
       const isFinal = items?.every((item) => ['merged', 'failed', 'rejected'].includes(item.state)) === true;
