@@ -8,7 +8,7 @@ import { makePlainFolder, removeFolder } from '../process/untrusted-files.ts';
 import { linksBelow, placeLink, realPathOf } from './links.ts';
 import type { PathRule } from './policy.ts';
 import type { SignInStore } from './sign-in-relay.ts';
-import { type SettingsBounds, scriptName, SettingsReach } from './tool-settings.ts';
+import { importsOf, type SettingsBounds, scriptName, SettingsReach } from './tool-settings.ts';
 
 // A coding tool's folder holds hooks and other settings, which the user's own sessions obey outside any sandbox. So a
 // sandboxed tool gets a folder of its own, with the user's settings and sign-in in it. Only the sign-in is shared for
@@ -92,8 +92,9 @@ export async function furnishToolHome(
       const [name, from] = [basename(source), await realpath(source)];
       await removeFolder(join(state, name));
       if (folder.signIn?.test(name) === true) paths.push({ path: join(shown, name), access: 'write', from });
-      // Relative links work only at the folder's real place. A script may look for its neighbours there too.
-      else if (linksBelow(from).length > 0 || (from !== source && scriptName.test(name))) await placeLink(state, name, from);
+      // Relative links work only at the folder's real place. Scripts and imports look for neighbours there too.
+      else if (linksBelow(from).length > 0 || (from !== source && (scriptName.test(name) || importsOf(source).length > 0)))
+        await placeLink(state, name, from);
       else if ((await stat(from)).isDirectory()) paths.push({ path: join(shown, name), access: 'read', from });
       else {
         // A copy, because the tools rewrite their settings.

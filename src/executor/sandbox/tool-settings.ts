@@ -20,7 +20,11 @@ export interface SettingsBounds {
 export const scriptName = /\.(sh|bash|zsh|py|[cm]?[jt]s|rb|pl)$/;
 const commandSettings = /\b(?:command|args|notify|\w+Helper)"?\s*[:=]\s*("(?:[^"\\]|\\.)*"|'[^']*'|\[[^\]]*\])/g;
 const wholePaths = /(?<![\w.~/$})-])(?:~|\$HOME|\$\{HOME\})?\/[^\s'"`:,;()<>|&\\\]]+/g;
-const imports = /(?<=(?:^|\s)@)\S+\.md\b/g;
+/** A path that reaches up to a quote, and so may have spaces. */
+const quotedPaths = /(?:~|\$HOME|\$\{HOME\}|(?<=["']))\/[^"'\\\n]+(?=\\?["'])/g;
+const relativePaths = /(?<=[\s"'])[\w.][\w./-]*/g;
+const imports = /(?<=(?:^|\s)@)\S*\w/g;
+const pythonImports = /(?<=^[ \t]*(?:from |import (?:[\w .]+, *)*))\w+/gm;
 /** The ways in which a script finds the files beside it. */
 const usesNeighbours = /\bdirname\b|__file__|__dirname|import\.meta|%\/\*\}|(from|require\(|import)\s*['"]\./;
 const maxTextBytes = 4_194_304;
@@ -38,6 +42,11 @@ function isScript(path: string): boolean {
   const found = statSync(path);
   return found.isFile() && (scriptName.test(path) || ((found.mode & 0o100) !== 0 && textOf(path).startsWith('#!')));
 }
+
+const isFile = (path: string): boolean => realPathOf(path) !== undefined && statSync(path).isFile();
+
+/** The words after `@` in a file of instructions. Those that name a file import it. */
+export const importsOf = (path: string): string[] => (path.endsWith('.md') ? (textOf(path).match(imports) ?? []) : []);
 
 /** The files to which some settings lead. It reads them when it is made. */
 export class SettingsReach {
@@ -85,22 +94,37 @@ export class SettingsReach {
     this.#seen.add(real);
     for (const link of linksBelow(real)) if (this.#share(link)) this.#follow(link);
     if (/\.(jsonc?|toml)$/.test(path)) for (const [, command = ''] of textOf(real).matchAll(commandSettings)) this.#followCommand(command);
-    else if (path.endsWith('.md'))
-      for (const name of textOf(real).match(imports) ?? []) this.#shareNamed(resolve(dirname(path), this.#expanded(name)));
+    else if (path.endsWith('.md')) this.#followImports(path, real);
     else if (isScript(real)) this.#followScript(real);
+  }
+
+  /** Some tools look beside a link, and others beside its target. Only Markdown is taken to hold no secret. */
+  #followImports(path: string, real: string): void {
+    const paths = importsOf(path).flatMap((name) => [path, real].map((from) => resolve(dirname(from), this.#expanded(name))));
+    for (const imported of paths.filter(isFile))
+      if (imported.endsWith('.md')) this.#shareNamed(imported);
+      else this.#nameUnlessShown(imported);
   }
 
   /** A command may also name a file in order to guard it, so only scripts are shared. */
   #followCommand(command: string): void {
-    for (const word of command.replaceAll(/(?<=HOME\}?)\\?"(?=\/)/g, '').match(wholePaths) ?? []) {
+    const line = command.replaceAll(/(?<=HOME\}?)\\?"(?=\/)|\\+(?= )/g, '');
+    for (const word of [...(line.match(wholePaths) ?? []), ...(line.match(quotedPaths) ?? [])]) {
       const path = resolve(this.#expanded(word));
       const real = realPathOf(path);
       if (real === undefined || this.#bounds.closed.includes(real)) continue;
       const isUsers = isBelow(this.#bounds.home, path) || !this.#bounds.isReadable(real);
       if (isUsers && isScript(real)) this.#shareNamed(path);
-      else if (this.#isShown(real)) this.#shareNamed(path, 'alone');
-      else this.missing.add(path);
+      else this.#nameUnlessShown(path);
+      // As in `cd ~/hooks && ./guard.sh`.
+      const within = isUsers && !isFile(real) ? (line.match(relativePaths) ?? []).map((name) => join(path, name)) : [];
+      for (const file of within) if (isFile(file) && isScript(file)) this.#shareNamed(file);
     }
+  }
+
+  #nameUnlessShown(path: string): void {
+    if (this.#isShown(realPathOf(path) ?? path)) this.#shareNamed(path, 'alone');
+    else this.missing.add(path);
   }
 
   #followScript(real: string): void {
@@ -110,6 +134,10 @@ export class SettingsReach {
       if (['hooks', 'scripts'].includes(basename(folder))) this.#share(folder);
       else this.missing.add(folder);
     }
+    // Python finds modules beside the script without a word in the script.
+    for (const name of text.match(pythonImports) ?? [])
+      for (const path of [join(folder, `${name}.py`), join(folder, name, '__init__.py')].filter(isFile))
+        this.#shareNamed(path.endsWith('__init__.py') ? dirname(path) : path);
     this.#followCommand(text);
   }
 

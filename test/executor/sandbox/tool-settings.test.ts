@@ -42,6 +42,25 @@ describe("sandbox: the files to which a tool's settings lead", () => {
     expect(reach).to.deep.include({ read: ['settings.json', 'guard.sh'], missing: ['key'] });
   });
 
+  for (const [command, ...needed] of [
+    ['"$HOME/my hooks/a.sh"', 'my hooks/a.sh'],
+    [String.raw`~/my\ hooks/a.sh`, 'my hooks/a.sh'],
+    ['cd ~/bin && ./a.sh', 'bin/a.sh'],
+    ['python3 ~/bin/a.py', 'bin/a.py', 'bin/words.py', 'bin/rules'],
+  ])
+    it(`shares what the hook ${command} runs`, () => {
+      const scripts = { 'my hooks/a.sh': '', 'bin/a.sh': '', 'bin/words.py': '', 'bin/rules/__init__.py': '', 'bin/key': '' };
+      const files = { ...scripts, 'bin/a.py': 'import sys, words\nfrom rules import all', 'settings.json': JSON.stringify({ command }) };
+
+      expect(reachOf('settings.json', files).read).to.deep.equal(['settings.json', ...needed]);
+    });
+
+  it('shares the Markdown that linked instructions import from beside their target, and names other imports', () => {
+    const files = { 'A.md': '->dotfiles/a.md', 'dotfiles/a.md': 'See @b.md, @c.txt and @jo.', 'dotfiles/b.md': '', 'dotfiles/c.txt': '' };
+
+    expect(reachOf('A.md', files)).to.deep.include({ read: ['dotfiles/a.md', 'dotfiles/b.md'], missing: ['dotfiles/c.txt'] });
+  });
+
   it('names the folder of a script that looks beside itself, and a link to the whole home', () => {
     const reach = reachOf('hooks', { 'hooks/a.sh': '->../dotfiles/a.sh', 'hooks/all': '->..', 'dotfiles/a.sh': '. "$(dirname "$0")/b"' });
 
