@@ -56,6 +56,8 @@ async function hasLandedEdit(git: Git, range: string, path: string): Promise<boo
 async function dropsSide(git: Git, { common, side, otherSide, result }: MergedVersions<TreeEntry>): Promise<boolean> {
   if (side === common || result === side) return false;
   if (result === common || result === otherSide || isAbsent(result)) return true;
+  // A link or a submodule has no lines to join.
+  if (!isAbsent(side) && !isPlainFile(side)) return true;
   const textOf = async (entry: TreeEntry): Promise<string> =>
     isPlainFile(entry) ? (await git.printed(['cat-file', 'blob', objectIdOf(entry)])).bytes.toString() : '';
   return dropsLines({

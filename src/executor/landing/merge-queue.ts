@@ -4,6 +4,7 @@ import { type LandingItem, mayLand, type ReadyItem } from '../../contract/landin
 import { briefReasonOf } from '../change/flag-command.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
 import { GitError } from '../git/git.ts';
+import { branchRef } from '../git/refs.ts';
 import { undoneText } from './note-reconciler.ts';
 import { candidateOn } from './candidate.ts';
 import type { AdmittedChange } from './gate.ts';
@@ -81,7 +82,9 @@ export class MergeQueue implements LandingWay {
         this.#tipVerdict = { tree: await parts.repository.treeOf(candidate.commit), atMs: Date.now() };
         detail = `as ${short}${flake === undefined ? '' : `; its check is flaky: it failed once, and passed when repeated. ${flake}`}`;
       }
-      await link.report(item, { state: 'merged', detail, landedAs: candidate.commit, ownBranch });
+      // If the user's branch had the change already, there may be no branch to merge.
+      const hasOwnBranch = ownBranch !== undefined && (await parts.repository.resolve(branchRef(ownBranch))) !== undefined;
+      await link.report(item, { state: 'merged', detail, landedAs: candidate.commit, ...(hasOwnBranch && { ownBranch }) });
       break;
     }
     return undefined;

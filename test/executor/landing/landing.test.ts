@@ -64,13 +64,24 @@ describe('landing @slow', () => {
     expect([...ownRefs(shop.remote), ...ownRefs(shop.first)]).to.deep.equal([]);
   });
 
-  it('says for which worker it waits', async () => {
+  it('has a person read a resolution that points a landed link elsewhere', async () => {
+    await worker(shop.first);
+    await approvedNight('echo 2 >> price.txt; ln -s price.txt link', 'echo 3 >> price.txt');
+    script('mend', `${keepBoth}; ln -sfn other link`);
+
+    expect((await land('--accept-resolutions')).err).to.contain('its resolution drops edits');
+  });
+
+  it('advises no merge of a change that the user has already, and says for which worker it waits', async () => {
     const first = await worker(shop.first);
-    await approvedNight('touch one');
+    await approvedNight('touch one', 'touch two');
+    shop.commit(shop.first, { one: '' });
+
+    const { out } = await line('land night-1 --onto main --wait');
     await first.stop('SIGTERM');
+    const { err } = await line('land night-2 --onto main --wait --timeout 4s');
 
-    const { err } = await land('--timeout 4s');
-
+    expect(out).to.contain('1 of 1 landed on main').and.not.contain('git merge');
     expect(err).to.match(/land-\w+ waits at gate agent/);
   });
 
