@@ -5,7 +5,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { createWorker, type QuorateClient, type TaskContext, type WorkerTask } from '../../../src/client/index.ts';
+import { createWorker, type QuorateClient, type TaskContext, type TaskRecord, type WorkerTask } from '../../../src/client/index.ts';
 import { revisionSchema } from '../../../src/contract/change.ts';
 import { hasEndedUnconfirmed } from '../../../src/contract/landing-end.ts';
 import { landingAnswer, type LandingItem, startedLandingAnswer } from '../../../src/contract/landing.ts';
@@ -500,7 +500,8 @@ export class Yard {
   /** Rule 2: a landing ends, or says that it waits for an approval. */
   async #follow(id: string): Promise<{ readonly items: readonly LandingItem[]; readonly isConfirmed: boolean }> {
     for (let idleLooks = 0; idleLooks < 3000; ) {
-      const { state, error } = await this.#client.tasks.get(id);
+      // Not by the client, whose deadline would pass while this world's own calls of git block the node's event loop.
+      const { state, error } = (await (await this.#api(`tasks/${id}`)).json()) as TaskRecord;
       // The time that git takes depends on the machine.
       if (state !== 'running') idleLooks++;
       const items = isTerminal(state) || state === 'blocked' ? await this.#items(id) : undefined;
