@@ -71,6 +71,10 @@ const isSplit = (row: LineCells | undefined): boolean => row !== undefined && ro
 const fitsFirstRow = ({ rows }: Reading): boolean =>
   2 * rows.filter(isSplit).length > rows.length + 1 && rows.every(({ cells }) => cells.length <= (rows[0]?.cells.length ?? 0));
 
+/** Whether the first row may be one name with a comma, such as `Name, first`. */
+const mayBeOneName = ({ rows: [first, ...below] }: Reading): boolean =>
+  first?.cells[1]?.startsWith(' ') === true && below.length > 0 && !below.some(isSplit);
+
 /** A delimiter for a file whose header, by the user's word, is one name. The others are text within its cells. */
 function delimiterOfOneColumn(file: ListFile, headerLine: number): string | undefined {
   const readings = usualDelimiters.map((delimiter) => readingBy(file, delimiter, headerLine + sampledRows));
@@ -84,8 +88,15 @@ function delimiterOf(file: ListFile, headerLine: number | undefined): string {
   if (/^"[^"\r\n]*"(( "[^"\r\n]*")+[\r\n]|\r?\n"\d+" )/.test(file.head)) return ' ';
   const ofOneColumn = headerLine === undefined ? undefined : delimiterOfOneColumn(file, headerLine);
   if (ofOneColumn !== undefined) return ofOneColumn;
-  const [best, ...others] = csvReadingsOf(file);
+  const readings = csvReadingsOf(file);
+  const ofHeader = readings.filter(({ rows }) => isSplit(rows.find(({ line }) => line === headerLine)));
+  const [best, ...others] = ofHeader.length > 0 ? ofHeader : readings;
   if (best === undefined) return /\.(tsv|tab)$/i.test(file.name) ? '\t' : ',';
+  if (best.delimiter === ',' && others.length === 0 && mayBeOneName(best))
+    throw new ListError(
+      `${file.name} is ambiguous: only its first line has a comma, so it may have one column or several`,
+      'give --delimiter tab for one column, or --delimiter , for several',
+    );
   const second = others.find((other) => other.evenRows === best.evenRows || (!isSplit(best.rows[0]) && fitsFirstRow(other)));
   if (second === undefined) return best.delimiter;
   throw new ListError(

@@ -98,6 +98,12 @@ describe('the payloads of a file', () => {
     expect(found.rows).to.deep.equal([{ Keywords: 'red;green' }, { Keywords: 'blue;black' }]);
   });
 
+  it('have the delimiter of the header that the user names', async () => {
+    const found = await read('tags,note\na|b\nc|d,late\ne|f', 'list.csv', { headerLine: 1 });
+
+    expect(found.rows[1]).to.deep.equal({ tags: 'c|d', note: 'late' });
+  });
+
   it('keep names that objects treat apart', async () => {
     const found = await read('__proto__,2027,1\na,b,c');
 
@@ -123,6 +129,7 @@ describe('the payloads of a file', () => {
     ['a\0\0\0', 'is not text'],
     [Buffer.from('a\n\u00cf\u00f0\u00e8\u00e2\u00e5\u00f2', 'latin1'), 'an encoding other than'],
     ['a;b,c\n1;2,3', 'delimiter may be "," or ";"'],
+    ['Name, first\nJo\nAl', 'may have one column or several'],
     ['Price\n1,5\n2,5', 'header may be line 1 or line 2'],
     ['Customers, spring\nzip,name\n1,a', 'header may be line 1 or line 2, which have 2 and 2'],
     ['Smith, John\nDoe, Jane', 'a table or lines of text', 'stdin'],
