@@ -8,7 +8,8 @@ import { queuedFields, type Submission } from '../../src/state/work-fields.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
 import { defaultSettings, type QueueSettings } from '../../src/tasks/queues.ts';
 import type { Rule } from '../../src/tasks/rule.ts';
-import { indexOfFence, isFailure, isHeld, isTerminal, type TaskOptions, type TaskState } from '../../src/tasks/task.ts';
+import type { TaskOptions } from '../../src/tasks/task-options.ts';
+import { indexOfFence, isFailure, isHeld, isTerminal, type TaskState } from '../../src/tasks/task.ts';
 import { StepModel, type StepState, isWrite, millionths } from './step-model.ts';
 import { RestModel } from './rest-model.ts';
 

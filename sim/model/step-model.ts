@@ -3,7 +3,8 @@ import type { StepKind } from '../../src/core/steps.ts';
 import { type Command, type CommandOf, commandsIn, submissionsIn } from '../../src/state/commands.ts';
 import type { Submission } from '../../src/state/work-fields.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
-import { isHeld, isTerminal, type Task, type TaskOptions, type TaskState } from '../../src/tasks/task.ts';
+import type { TaskOptions } from '../../src/tasks/task-options.ts';
+import { isHeld, isTerminal, type Task, type TaskState } from '../../src/tasks/task.ts';
 
 export type TaskEvent = Extract<StateEvent, { readonly kind: 'task' }>;
 const writes = ['SaveStep', 'FailStep', 'SaveCheckpoint', 'SpawnTasks', 'SaveCleanUp', 'WaitTask'] as const;

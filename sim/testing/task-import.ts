@@ -1,6 +1,6 @@
 import { submission, taskNamed } from '../../src/client/arguments.ts';
 import type { TaskSubmission } from '../../src/client/types.ts';
-import { type ExportedTask, waitOutcomes } from '../../src/contract/exported-task.ts';
+import { type ExportedTask, replayOptions, waitOutcomes } from '../../src/contract/exported-task.ts';
 import { defined } from '../../src/core/assert.ts';
 import { type Answer, QuorateError } from '../../src/core/errors.ts';
 import { agentId, type TaskId } from '../../src/core/ids.ts';
@@ -8,6 +8,7 @@ import { stepsCapability } from '../../src/core/steps.ts';
 import type { CommandOf, SingleCommand } from '../../src/state/commands.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import { unansweredFailures } from '../../src/tasks/logbook.ts';
+import { pickOptions } from '../../src/tasks/task-options.ts';
 import { defaultQueue, isHeld } from '../../src/tasks/task.ts';
 import { registrationOf } from '../balance/bare-leader.ts';
 import { leaderOf } from '../world/leader-of.ts';
@@ -65,21 +66,7 @@ export class TaskImport {
   /** Without its deadline, approval and key, which concern other tasks and times. */
   #submit(): void {
     const { task, predecessors } = this.#file;
-    const {
-      id,
-      type,
-      payload,
-      requires = [],
-      swarm,
-      queue = defaultQueue,
-      title,
-      labels,
-      after,
-      budget,
-      correlation,
-      baggage,
-      maxAttempts,
-    } = task;
+    const { id, type, payload, requires = [], swarm, queue = defaultQueue, after, maxAttempts } = task;
     const capabilities = [...new Set([...requires, stepsCapability])];
     this.#generation = this.#send({ ...registrationOf(agent), capabilities, swarms: [swarm ?? []].flat(), concurrency: 2, ttlMs });
     this.#send({ op: 'PutQueue', queue, patch: '{}', paused: undefined, who: undefined, reason: undefined });
@@ -87,8 +74,8 @@ export class TaskImport {
       this.#send(submission(standIn(before.id, before.state), before.id));
       this.#end({ ...before, ended: before.state });
     }
-    const terms = { type, payload, requires, swarm, queue, title, labels, budget, correlation, baggage, maxAttempts };
-    this.#send(submission({ ...terms, ...(after && { after, afterFailure: 'run' }) }, id));
+    const terms = { type, payload, requires, swarm, queue, maxAttempts, ...pickOptions(task, replayOptions) };
+    this.#send(submission({ ...terms, ...(after && { afterFailure: 'run' }) }, id));
   }
 
   #save({ name, kind, value, error }: Step): void {
@@ -168,6 +155,10 @@ export class TaskImport {
     if (!isHeld(stepState.last.state)) {
       this.#send({ op: 'TakeTask', task, agent, generation: this.#generation });
       this.#send({ op: 'StartTask', task, fence: stepState.last.fence });
+    } else if (this.#file.task.attemptTimeoutMs !== undefined) {
+      // One attempt saves all steps, which may take longer than its timeout.
+      const attempts = [{ task, fence: stepState.last.fence }];
+      leaderOf(this.#world)?.requests.queues.pipeline.add({ op: 'ExtendAttempts', attempts, pausedMs: this.#file.task.attemptTimeoutMs });
     }
     return { task, fence: stepState.last.fence, usage: undefined };
   }

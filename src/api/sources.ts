@@ -7,7 +7,8 @@ import type { CommandResult } from '../state/results.ts';
 import type { Submission } from '../state/work-fields.ts';
 import { stepNamed } from '../tasks/logbook.ts';
 import { sourcePlaceOf } from '../tasks/sources.ts';
-import { isFailure, isHeld, logbookOf, type StoredSource } from '../tasks/task.ts';
+import type { StoredSource } from '../tasks/task-options.ts';
+import { isFailure, isHeld, logbookOf } from '../tasks/task.ts';
 import { parsePart, resultOf, type RouteContext } from './route.ts';
 
 /** The source that a request names. @throws QuorateError if it is not valid. */

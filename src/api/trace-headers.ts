@@ -3,7 +3,7 @@ import { versionWith } from '../core/state-rules.ts';
 import { validTraceparent } from '../core/traceparent.ts';
 import { fittingTracestate } from '../core/tracestate.ts';
 import { maxNameLength } from '../state/bounds.ts';
-import type { TaskOptions } from '../tasks/task.ts';
+import type { TaskOptions } from '../tasks/task-options.ts';
 
 // Proxies and tracing libraries add these headers without the caller's knowledge. So none of them may fail a request:
 // one that is invalid, or that the state version doesn't know, is ignored.

@@ -14,6 +14,7 @@ import { isOmitted } from '../tasks/handed-texts.ts';
 import { raceOf } from '../tasks/races.ts';
 import { restAt } from '../tasks/resting.ts';
 import { rowOf } from '../tasks/rows.ts';
+import { clientOptions, pickOptions } from '../tasks/task-options.ts';
 import { type Amounts, durationMsOf, isDisputed, isHeld, isWaiting, logbookOf, otherTextOf, type Task, waitedMsOf } from '../tasks/task.ts';
 import { spentBy } from '../tasks/usage.ts';
 import { shownJson } from './text.ts';
@@ -28,11 +29,14 @@ export const amountsView = (amounts: Amounts): Record<string, number> =>
 export const instructionsView = (given: Instructions | undefined) =>
   hasInstructions(given) ? { prompt: given?.prompt, answerSchema: given?.answerSchema && shownJson(given.answerSchema) } : undefined;
 
+/** The options that an answer shows as the state has them. */
+const plainOptions = clientOptions.filter((name) => name !== 'prompt' && name !== 'answerSchema');
+
 /** A task in the form that the HTTP contract defines; absent fields are omitted. */
 export function taskView(node: Viewer, task: Task): Record<string, unknown> {
   const { id, type, state, attempt, fence, agent, error, requires, swarm } = task;
   const { priority, maxAttempts, leaseMs, backoff, createdIndex, checkpoint, history } = task;
-  const { title, labels, after, afterFailure, approval, key, inOrder, usage, asked } = task.extras ?? {};
+  const { approval, usage, asked } = task.extras ?? {};
   const spent = spentBy(task);
   return {
     id,
@@ -44,36 +48,23 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
     result: task.result === undefined ? undefined : shownJson(task.result),
     error,
     stack: task.extras?.stack,
-    attemptTimeoutMs: task.extras?.attemptTimeoutMs,
     requires,
     swarm,
-    to: task.extras?.to,
     queue: task.queue,
     batch: task.extras?.batch,
     row: rowOf(task),
-    title,
-    labels,
-    after,
-    afterFailure,
-    approval,
+    ...pickOptions(task.extras, plainOptions),
     approvalPayload: approval === 'vote' && asked !== undefined && isWaiting(state) ? approvalPayload(task) : undefined,
-    key,
-    inOrder,
     parent: task.extras?.parent?.id,
-    race: task.extras?.race,
     runners: task.extras?.runners,
     winner: task.extras?.winner,
-    agree: task.extras?.agree,
-    agreeOn: task.extras?.agreeOn,
     agreed: task.extras?.agreed,
     pickedBy: task.extras?.pickedBy,
     model: task.extras?.model,
     answers: isDisputed(task) ? answersView(task) : undefined,
     runnerOf: task.extras?.parent && raceOf(node.state(), task)?.id,
     attemptsBefore: task.extras?.attemptsBefore,
-    budget: task.extras?.budget,
     charged: task.extras?.charged && amountsView(task.extras.charged),
-    ...contextIn(task.extras),
     usage: usage && amountsView(usage.amounts),
     spent: spent && amountsView(spent),
     waitsFor: isWaiting(state) ? reasonsOf(node.state(), task, node.logTs()) : undefined,
@@ -207,10 +198,3 @@ export function fitting<T>(items: readonly T[], lengthOf: (item: T) => number): 
   });
   return end < 0 ? items : items.slice(0, end);
 }
-
-const contextIn = ({ correlation, traceparent, tracestate, baggage }: Task['extras'] = {}) => ({
-  correlation,
-  traceparent,
-  tracestate,
-  baggage,
-});

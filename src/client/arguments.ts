@@ -10,8 +10,9 @@ import type { CommandOf } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import type { LockGrant } from '../state/locking.ts';
 import { isLockName, lockNameRule } from '../state/locks.ts';
-import { optionNames, submissionOf, type TaskBody } from '../state/submission.ts';
+import { submissionOf, type TaskBody } from '../state/submission.ts';
 import { queuedFields, usageField } from '../state/work-fields.ts';
+import { clientOptions } from '../tasks/task-options.ts';
 import type { Consistency, KeyChange, NewAgent, ReadOptions, TaskQuery, TaskSubmission, Usage } from './types.ts';
 import { warnOnce } from './warnings.ts';
 import { ownFields } from './legacy.ts';
@@ -20,7 +21,7 @@ import { ownFields } from './legacy.ts';
 
 export const sha256Of = (text: string): string => hash('sha256', text);
 
-const optionalFields = new Set(['requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...optionNames]);
+const optionalFields = new Set(['requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...clientOptions]);
 const taskFields = ['type', 'payload', 'id', ...optionalFields];
 const callFields = ['idempotencyKey', 'signal', 'timeoutMs', 'cell'];
 const writeFields = ['ifVersion', 'ifHeld', ...callFields];

@@ -1,6 +1,6 @@
 import type { AgentValues } from '../core/agent-values.ts';
-import type { optionNames } from '../state/submission.ts';
 import type { StateEvent } from '../tasks/events.ts';
+import type { ClientOption, HandlerOption } from '../tasks/task-options.ts';
 import type { TaskState } from '../tasks/task.ts';
 import type { VoterMemory } from './link/voter-list.ts';
 
@@ -206,7 +206,7 @@ export interface SubmittedTask extends TaskAnswer {
   readonly created: boolean;
 }
 
-export interface TaskRecord extends Pick<TaskSubmission, (typeof optionNames)[number]> {
+export interface TaskRecord extends Pick<TaskSubmission, ClientOption> {
   readonly queue: string;
   /** Its batch, and its number in that, from 1. */
   readonly batch?: string;
@@ -444,7 +444,7 @@ export interface SeatState {
   readonly checkpoint?: GroupCheckpoint;
 }
 
-export interface ClaimedTask {
+export interface ClaimedTask extends Pick<TaskSubmission, HandlerOption> {
   readonly taskId: string;
   readonly type: string;
   /** JSON text. */
@@ -472,8 +472,6 @@ export interface ClaimedTask {
   readonly queue?: string;
   readonly correlation?: string | undefined;
   readonly traceparent?: string | undefined;
-  readonly tracestate?: string | undefined;
-  readonly baggage?: string | undefined;
   /** The template, not yet filled with the payload. */
   readonly prompt?: string | undefined;
   /** JSON text. */

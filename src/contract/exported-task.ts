@@ -1,5 +1,9 @@
 import * as z from 'zod';
+import { optionsWith } from '../tasks/task-options.ts';
+import { optionFields } from './answers/tasks.ts';
 import { endAnswer, endLogbook, endStates } from './history.ts';
+
+export const replayOptions = optionsWith('replay', true);
 
 /** A line of `quorate history export`, as far as a test needs it. A person may have edited it. */
 export const exportedTask = endAnswer
@@ -10,14 +14,8 @@ export const exportedTask = endAnswer
     requires: true,
     swarm: true,
     queue: true,
-    title: true,
-    labels: true,
-    after: true,
     parent: true,
-    budget: true,
     charged: true,
-    correlation: true,
-    baggage: true,
     maxAttempts: true,
     saved: true,
     signals: true,
@@ -25,6 +23,7 @@ export const exportedTask = endAnswer
   })
   .partial()
   .extend({
+    ...optionFields(replayOptions),
     id: z.string(),
     type: z.string(),
     endedAt: endAnswer.shape.endedAt.transform((time) => Date.parse(time)).optional(),

@@ -1,31 +1,17 @@
+import { optionsWith } from '../tasks/task-options.ts';
+
 /** The fields that a task's answer and a submission have in common, without its id and its trace. */
 const sameFields = [
   'type',
   'payload',
-  'prompt',
-  'answerSchema',
   'requires',
   'swarm',
-  'to',
   'queue',
   'priority',
   'maxAttempts',
   'leaseMs',
   'backoff',
-  'attemptTimeoutMs',
-  'title',
-  'labels',
-  'after',
-  'afterFailure',
-  'approval',
-  'budget',
-  'race',
-  'agree',
-  'agreeOn',
-  'key',
-  'inOrder',
-  'correlation',
-  'baggage',
+  ...optionsWith('rerun', true),
 ] as const;
 
 type Ended = { readonly [Name in (typeof sameFields)[number] | 'createdAt' | 'deadlineAt' | 'retriedIndex']?: unknown };

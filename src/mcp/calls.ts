@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { BoundedMap } from '../core/bounded-map.ts';
 import { type Failure, failure, type FailureCode, QuorateError } from '../core/errors.ts';
 import { isTemporary } from '../core/retry.ts';
+import type { TraceHeaders } from '../core/trace-headers.ts';
 import { Asker, hasCode, type McpCluster, unless } from './cluster.ts';
 import { handleOf, textInHandle } from './handles.ts';
 import type { Inboxes } from './inbox.ts';
@@ -40,9 +41,7 @@ export interface McpCaller extends McpExchange {
   readonly client: string;
   readonly hasTasks: boolean;
   readonly progressToken: string | number | undefined;
-  readonly traceparent: string | undefined;
-  readonly tracestate: string | undefined;
-  readonly baggage: string | undefined;
+  readonly trace: TraceHeaders;
 }
 
 /** Clients cut calls after 60 s, and some silent ones after 30 s. */
@@ -73,9 +72,7 @@ class Call implements ToolCall {
   readonly ask: Asker;
   readonly identity: McpIdentity;
   readonly client: string;
-  readonly traceparent: string | undefined;
-  readonly tracestate: string | undefined;
-  readonly baggage: string | undefined;
+  readonly trace: TraceHeaders;
   readonly #door: McpDoor;
   readonly #caller: McpCaller;
   agent: AgentStanding | undefined;
@@ -86,9 +83,7 @@ class Call implements ToolCall {
     this.ask = new Asker(door.cluster, caller.signal);
     this.identity = door.identity;
     this.client = caller.client;
-    this.traceparent = caller.traceparent;
-    this.tracestate = caller.tracestate;
-    this.baggage = caller.baggage;
+    this.trace = caller.trace;
   }
 
   /** Finds the caller and renews its leases, so that every call is a sign of life. */
@@ -117,7 +112,7 @@ class Call implements ToolCall {
   async result(outcome: ToolOutcome, isError = false): Promise<McpResult> {
     const { agent } = this;
     const usual = agent === undefined ? 'join, to take work' : agent.held === undefined ? 'take_work' : `finish work ${agent.held.taskId}`;
-    const { text, data, next = usual, traceparent, tracestate, baggage } = boundedOutcome(outcome);
+    const { text, data, next = usual, trace = {} } = boundedOutcome(outcome);
     const roomBytes = maxToolResultBytes - jsonBytesOf({ text, data, next });
     const {
       inbox = [],
@@ -134,7 +129,7 @@ class Call implements ToolCall {
       content,
       structuredContent,
       ...(isError ? { isError } : {}),
-      ...((traceparent ?? tracestate ?? baggage) === undefined ? {} : { _meta: { traceparent, tracestate, baggage } }),
+      ...(Object.values(trace).every((header) => header === undefined) ? {} : { _meta: trace }),
     };
   }
 

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
+import { pickTraceHeaders } from '../core/trace-headers.ts';
 import { fittingTracestate } from '../core/tracestate.ts';
 import { QuorateError } from '../core/errors.ts';
 import { compact } from '../core/object-of.ts';
@@ -164,14 +165,9 @@ export async function answerRequest(
 }
 
 function callerOf({ params }: RpcMessage, exchange: McpExchange, hasTasks: boolean, session: LegacySession | undefined): McpCaller {
-  const {
-    progressToken,
-    traceparent,
-    tracestate,
-    baggage,
-    'io.modelcontextprotocol/clientInfo': info,
-  } = parsed(metaSchema, params['_meta'] ?? {});
-  return { ...exchange, hasTasks, progressToken, traceparent, tracestate, baggage, client: info?.name ?? session?.client ?? 'agent' };
+  const meta = parsed(metaSchema, params['_meta'] ?? {});
+  const client = meta['io.modelcontextprotocol/clientInfo']?.name ?? session?.client ?? 'agent';
+  return { ...exchange, hasTasks, progressToken: meta.progressToken, trace: pickTraceHeaders(meta), client };
 }
 
 const uriSchema = z.object({ uri: z.string().max(16_384) });

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { failure, QuorateError } from '../core/errors.ts';
+import type { TraceHeaders } from '../core/trace-headers.ts';
 import type { Asker } from './cluster.ts';
 import type { AgentStanding, Me } from './standing.ts';
 
@@ -31,9 +32,7 @@ export interface ToolCall {
   readonly identity: McpIdentity;
   /** The name that the client program gives itself. */
   readonly client: string;
-  readonly traceparent: string | undefined;
-  readonly tracestate: string | undefined;
-  readonly baggage: string | undefined;
+  readonly trace: TraceHeaders;
   /** The caller as of the last renewal; undefined if it has not joined. */
   readonly agent: AgentStanding | undefined;
   /** The same for a tool that needs it. @throws QuorateError */
@@ -50,9 +49,7 @@ export interface ToolOutcome {
   readonly next?: string | undefined;
   /** The way to data that is too long for one result: the same call with `part`, or another. Else all is sent. */
   readonly rest?: 'parts' | { readonly call: string } | undefined;
-  readonly traceparent?: string | undefined;
-  readonly tracestate?: string | undefined;
-  readonly baggage?: string | undefined;
+  readonly trace?: TraceHeaders | undefined;
 }
 
 /** A wait as plain data. It fits into the id of an MCP task, so any node can go on with it. */

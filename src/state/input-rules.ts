@@ -3,7 +3,7 @@ import { capabilitiesFor, hasInstructions, type Instructions, instructionCapabil
 import { isObject } from '../core/object-of.ts';
 import { jsonIn } from '../core/parse-json.ts';
 import { fieldsOfSchema } from '../core/schema-fields.ts';
-import type { TaskOptions } from '../tasks/task.ts';
+import type { TaskOptions } from '../tasks/task-options.ts';
 import { maxNameLength } from './bounds.ts';
 import type { Submission } from './work-fields.ts';
 

@@ -1,9 +1,9 @@
 import { isTaskId, type TaskId, taskId } from '../core/ids.ts';
-import { instructionsIn } from '../core/instructions.ts';
 import { dueCapabilitiesOf } from '../tasks/agreement.ts';
 import { linkTo } from '../tasks/children.ts';
 import { amended, type OpenWait } from '../tasks/logbook.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
+import { optionsWith, pickOptions } from '../tasks/task-options.ts';
 import { isTerminal, logbookOf, maxTasksPerCommand } from '../tasks/task.ts';
 import { become, end } from '../tasks/transitions.ts';
 import { movesOfEnd } from '../tasks/unblocking.ts';
@@ -17,6 +17,7 @@ import type { Submission } from './work-fields.ts';
 
 /** The name of a race's children and wait in its logbook. */
 const name = 'race';
+const runnerOptions = optionsWith('runner', true);
 
 /** Begins the races that are due, in their turn, as many as one command may. */
 export function beginRaces(context: ApplyContext): void {
@@ -45,7 +46,7 @@ function addRunners(context: ApplyContext, race: StoredTask, capabilities: reado
 
 /** A copy of the race for one capability. Deadline, approval, budget and row stay with the race. */
 function runnerOf(context: ApplyContext, race: StoredTask, capability: string, number: number): Submission {
-  const { title, labels, correlation, traceparent, tracestate, baggage, attemptTimeoutMs, after = [] } = race.extras ?? {};
+  const { after = [] } = race.extras ?? {};
   // It names predecessors only for their results, and so none that a person has passed over while they were unfinished.
   const ended = after.filter((id) => isTerminal(context.tasks.get(id)?.state ?? 'pending'));
   const results = ended.length > 0 && ({ after: ended, afterFailure: 'run' } as const);
@@ -54,7 +55,7 @@ function runnerOf(context: ApplyContext, race: StoredTask, capability: string, n
     task: runnerId(context, race, capability, number),
     requires: [...race.requires, capability],
     deadlineMs: undefined,
-    options: { title, labels, correlation, traceparent, tracestate, baggage, attemptTimeoutMs, ...instructionsIn(race.extras), ...results },
+    options: { ...pickOptions(race.extras, runnerOptions), ...results },
   };
 }
 

@@ -1,6 +1,6 @@
 import { commitPattern, maxSourceName, repositoryPattern, type TaskSource } from '../core/source.ts';
 import { failuresBeforePause } from '../tasks/sources.ts';
-import type { StoredSource } from '../tasks/task.ts';
+import type { StoredSource } from '../tasks/task-options.ts';
 import { type Field, flag, optional, taskName, text, where, whole } from './field.ts';
 import { arrayOf, json, shape } from './json-field.ts';
 

@@ -1,19 +1,19 @@
 import { canonical } from '../core/canonical-json.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { TaskId } from '../core/ids.ts';
-import { capabilitiesFor, hasInstructions, instructionsIn } from '../core/instructions.ts';
+import { capabilitiesFor, hasInstructions } from '../core/instructions.ts';
 import { jsonIn } from '../core/parse-json.ts';
 import { comparableFieldsOf } from '../core/schema-fields.ts';
 import { withoutLaterFields } from '../core/traceparent.ts';
 import { defaultSettings } from '../tasks/queues.ts';
-import type { TaskOptions } from '../tasks/task.ts';
+import { type ClientOption, clientOptions, pickOptions, type TaskOptions } from '../tasks/task-options.ts';
 import type { CommandOf } from './commands.ts';
 import { hasDefault, queuedFields, type Submission } from './work-fields.ts';
 
 type Optional = (typeof queuedFields)[number] | 'requires' | 'swarm' | 'deadlineMs' | 'delayMs' | 'queue';
 
 /** A task as an interface accepts it. `payload` is plain JSON. */
-export type TaskBody = Omit<TaskOptions, 'batch' | 'answerSchema'> & {
+export type TaskBody = Pick<TaskOptions, Exclude<ClientOption, 'answerSchema'>> & {
   readonly type: string;
   readonly payload: unknown;
   /** An object, or its JSON text. */
@@ -21,28 +21,6 @@ export type TaskBody = Omit<TaskOptions, 'batch' | 'answerSchema'> & {
 } & {
   readonly [Name in Optional]?: Submission[Name] | undefined;
 };
-
-export const optionNames = [
-  'title',
-  'labels',
-  'after',
-  'afterFailure',
-  'approval',
-  'key',
-  'inOrder',
-  'correlation',
-  'traceparent',
-  'tracestate',
-  'baggage',
-  'attemptTimeoutMs',
-  'budget',
-  'to',
-  'race',
-  'agree',
-  'agreeOn',
-  'prompt',
-  'answerSchema',
-] as const;
 
 const noTags: readonly string[] = [];
 const usualBackoff = canonical(defaultSettings.task.backoff);
@@ -95,40 +73,26 @@ export function submissionOf(
 const hasNoSchemaObject = (body: TaskBody): body is TaskBody & TaskOptions =>
   body.answerSchema === undefined || typeof body.answerSchema === 'string';
 
-/** Undefined if the task has none. */
+/** The options that a client may set. Undefined if the task has none. */
 export function optionsOf(body: TaskOptions): TaskOptions | undefined {
-  const { title, labels, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs, budget, race } = body;
-  const gate = body.after ?? afterFailure ?? approval ?? key ?? inOrder ?? budget ?? body.to ?? race ?? body.agree ?? body.agreeOn;
-  if (
-    (gate ?? title ?? labels ?? correlation ?? traceparent ?? body.tracestate ?? baggage ?? attemptTimeoutMs) === undefined &&
-    !hasInstructions(body)
-  )
-    return undefined;
-  const after = body.after?.length === 0 ? undefined : body.after && [...new Set(body.after)];
-  return {
-    title,
-    labels,
-    after,
-    afterFailure,
-    approval,
-    key,
-    inOrder,
-    correlation,
-    traceparent: typeof traceparent === 'string' ? withoutLaterFields(traceparent) : traceparent,
-    tracestate: body.tracestate,
-    baggage,
-    attemptTimeoutMs,
-    budget,
-    race,
-    ...(body.to !== undefined && { to: body.to }),
-    ...agreementIn(body),
-    ...instructionsIn(body),
-  };
+  if (!hasOptions(body)) return undefined;
+  const isAgreement = (body.agree ?? body.agreeOn) !== undefined;
+  // The log names the compared fields, so that `apply` never reads a schema.
+  const given = isAgreement ? { ...body, agreeOn: body.agreeOn ?? comparableFieldsOf(jsonIn(body.answerSchema ?? '{}')) } : body;
+  const options = pickOptions(given, clientOptions);
+  const { after, traceparent } = options;
+  if (after?.length === 0) delete options.after;
+  else if (after !== undefined) options.after = [...new Set(after)];
+  if (typeof traceparent === 'string') options.traceparent = withoutLaterFields(traceparent);
+  return options;
 }
 
-/** The log names the compared fields, so that `apply` never reads a schema. */
-function agreementIn({ agree, agreeOn, answerSchema = '{}' }: TaskOptions): Pick<TaskOptions, 'agree' | 'agreeOn'> {
-  return (agree ?? agreeOn) === undefined ? {} : { agree, agreeOn: agreeOn ?? comparableFieldsOf(jsonIn(answerSchema)) };
+const clientOptionNames: ReadonlySet<string> = new Set(clientOptions);
+
+/** Looks at the body's few fields and not at all options, because most tasks have none. */
+function hasOptions(body: TaskOptions): boolean {
+  for (const name in body) if (clientOptionNames.has(name) && Reflect.get(body, name) !== undefined) return true;
+  return false;
 }
 
 /**

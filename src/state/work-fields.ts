@@ -1,13 +1,12 @@
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { isTracestate, maxTracestateLength } from '../core/tracestate.ts';
 import { hasInstructions, maxPromptLength, maxSchemaLength } from '../core/instructions.ts';
-import { versionWith } from '../core/state-rules.ts';
 import type { Rate } from '../tasks/bucket.ts';
 import { maxPriority, maxUnits } from '../tasks/limits.ts';
 import { defaultSettings, historyModes, type QueueSettings } from '../tasks/queues.ts';
 import type { Rule } from '../tasks/rule.ts';
 import { strategyNames } from '../tasks/strategies/all.ts';
-import type { TaskOptions } from '../tasks/task.ts';
+import { optionFacts, type OptionName, optionNames, type TaskOptions } from '../tasks/task-options.ts';
 import type { UsageReport } from '../tasks/usage.ts';
 import {
   attemptTimeoutMs,
@@ -88,7 +87,7 @@ export const optionsShape: Field<TaskOptions> = shape({
   source: optional(storedSourceShape),
   prompt: optional(text(1, maxPromptLength)),
   answerSchema: optional(text(1, maxSchemaLength)),
-});
+} satisfies Record<OptionName, unknown>);
 const [shortOptions, longOptions] = [json(64 * 1024, optionsShape), json(384 * 1024, optionsShape)];
 /** Only options with instructions may be long, because earlier state versions have the shorter limit. */
 const optionsField: Field<TaskOptions> = {
@@ -100,6 +99,15 @@ const optionsField: Field<TaskOptions> = {
     return long instanceof Flaw || hasInstructions(long) ? long : short;
   },
 };
+
+/** The first state version that knows all these options. */
+function versionOfOptions(options: TaskOptions | undefined): number {
+  if (options === undefined) return 1;
+  let version = 3;
+  for (const option of optionNames) if (options[option] !== undefined) version = Math.max(version, optionFacts[option].since);
+  for (const id of options.after ?? []) version = Math.max(version, taskName.versionOf?.(id) ?? 1);
+  return version;
+}
 
 /** The fields of a task for which its queue has defaults. */
 export const queuedFields = ['priority', 'maxAttempts', 'leaseMs', 'backoff'] as const;
@@ -129,18 +137,7 @@ export const taskFields = {
    * plain submission has the same bytes in all versions.
    */
   own: since(3, setOf(queuedFields)),
-  options: {
-    ...since(3, optionsField),
-    versionOf: (options: TaskOptions | undefined) => {
-      if (options === undefined) return 1;
-      if (options.to !== undefined) return versionWith.addressedTasks;
-      if (options.tracestate !== undefined) return versionWith.tracestate;
-      if ((options.agree ?? options.agreeOn) !== undefined) return versionWith.agreement;
-      if (options.source !== undefined || hasInstructions(options)) return 7;
-      if ((options.attemptTimeoutMs ?? options.budget ?? options.race ?? options.batch) !== undefined) return 6;
-      return Math.max(options.baggage === undefined ? 3 : 4, ...(options.after ?? []).map((id) => taskName.versionOf?.(id) ?? 1));
-    },
-  },
+  options: { ...since(3, optionsField), versionOf: versionOfOptions },
 };
 
 export type Submission = ValuesOf<typeof taskFields>;

@@ -4,7 +4,8 @@ import { byText } from '../core/text-order.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { rowOf } from './rows.ts';
 import type { Run } from './runs.ts';
-import { type Amounts, owningBatchOf, type StoredSource, type Task, type TaskState } from './task.ts';
+import type { StoredSource } from './task-options.ts';
+import { type Amounts, owningBatchOf, type Task, type TaskState } from './task.ts';
 
 export const batchStates = ['submitting', 'running', 'ended'] as const;
 export type BatchState = (typeof batchStates)[number];

@@ -2,14 +2,13 @@ import type { TaskId } from '../core/ids.ts';
 import { type Instructions, instructionsLength } from '../core/instructions.ts';
 import type { Batches } from './batches.ts';
 import { instructionsOf } from './instructions.ts';
+import { type HandlerOption, handlerOptions, optionsLength, pickOptions, type SentOptions, type TaskOptions } from './task-options.ts';
 import type { Task, TaskState } from './task.ts';
 
 /** The texts that go to an agent with a task, and may be long. */
-export interface HandedTexts extends Instructions {
+export interface HandedTexts extends Instructions, Pick<TaskOptions, HandlerOption> {
   /** JSON text. */
   readonly payload: string;
-  readonly tracestate?: string | undefined;
-  readonly baggage?: string | undefined;
   /** Its predecessors. A result that would make all of them longer than 64 KiB is left out. */
   readonly after?: readonly { readonly id: TaskId; readonly state: TaskState; readonly result: string | undefined }[] | undefined;
 }
@@ -34,7 +33,8 @@ export function textsOf(
   };
   return {
     payload,
-    ...(extras?.tracestate !== undefined && { tracestate: extras.tracestate }),
+    ...pickOptions(extras, handlerOptions),
+    // On the stream, this field is present also without a value.
     baggage: extras?.baggage,
     after: extras?.after?.flatMap((id) => tasks.get(id) ?? []).map(resultOf),
     ...instructionsOf(tables, task),
@@ -42,12 +42,8 @@ export function textsOf(
 }
 
 /** The same at either end of a stream, where `undefined` arrives as `null`. */
-interface Texts {
+interface Texts extends SentOptions<HandlerOption | keyof Instructions> {
   readonly payload: string;
-  readonly tracestate?: string | null | undefined;
-  readonly baggage?: string | null | undefined;
-  readonly prompt?: string | null | undefined;
-  readonly answerSchema?: string | null | undefined;
   readonly after?: readonly { readonly id: string; readonly result?: string | null | undefined }[] | null | undefined;
 }
 
@@ -55,7 +51,7 @@ interface Texts {
 export const handedLength = (texts: Texts): number =>
   (texts.after ?? []).reduce(
     (sum, { id, result }) => sum + id.length + (result?.length ?? 0) + 64,
-    texts.payload.length + (texts.tracestate?.length ?? 0) + (texts.baggage?.length ?? 0) + instructionsLength(texts),
+    texts.payload.length + optionsLength(texts, handlerOptions) + instructionsLength(texts),
   );
 
 /** The same for all tasks of an answer. */

@@ -4,7 +4,8 @@ import type { TaskId } from '../core/ids.ts';
 import type { Rate } from './bucket.ts';
 import type { StrategyName } from './strategies/all.ts';
 import type { LoadWeights } from './strategies/strategy.ts';
-import { type Amounts, defaultQueue, type Task, type TaskOptions } from './task.ts';
+import type { TaskOptions } from './task-options.ts';
+import { type Amounts, defaultQueue, type Task } from './task.ts';
 
 /** The amount of one unit that the tasks of a queue may spend. Each held task reserves a part. */
 export interface Allowance {

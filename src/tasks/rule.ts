@@ -1,4 +1,4 @@
-import type { TaskOptions } from './task.ts';
+import type { TaskOptions } from './task-options.ts';
 import { textHash } from './text-hash.ts';
 
 export interface RuleTarget {

@@ -1,5 +1,6 @@
 import type { Streak } from '../core/streaks.ts';
 import type { StoredTask } from './stored-task.ts';
+import { optionsWith } from './task-options.ts';
 import type { TaskExtras } from './task.ts';
 
 /**
@@ -14,25 +15,23 @@ export type Run = Streak<StoredTask>;
 /** Whether the second task may follow the first in a run. For tasks in a table, ask `TaskTable.areAlike`. */
 export const areSiblings = (before: StoredTask, task: StoredTask): boolean => before.shared === task.shared && before.place < task.place;
 
-/**
- * Whether tasks with these extras may share their other fields. They may differ in what only describes them: title,
- * labels, correlation and trace.
- */
-export const mayShare = (a: TaskExtras | undefined, b: TaskExtras | undefined): boolean =>
-  a?.attemptTimeoutMs === b?.attemptTimeoutMs &&
-  a?.batch === b?.batch &&
-  a?.to === b?.to &&
-  a?.rowOffset === b?.rowOffset &&
-  !standsAlone(a) &&
-  (a === b || !standsAlone(b));
+const equalOptions = optionsWith('inRun', 'equal');
+const aloneOptions = optionsWith('inRun', 'alone');
+
+/** Whether tasks with these extras may share their other fields. They may differ in what only describes them. */
+export function mayShare(a: TaskExtras | undefined, b: TaskExtras | undefined): boolean {
+  if (a === b) return !standsAlone(a);
+  for (const name of equalOptions) if (a?.[name] !== b?.[name]) return false;
+  return a?.rowOffset === b?.rowOffset && !standsAlone(a) && !standsAlone(b);
+}
 
 function standsAlone(extras: TaskExtras | undefined): boolean {
   if (extras === undefined) return false;
-  if ((extras.logbook ?? extras.attemptsBefore ?? extras.parent ?? extras.budget ?? extras.resets ?? extras.race) !== undefined)
-    return true;
+  for (const name of aloneOptions) if (extras[name] !== undefined) return true;
+  if ((extras.logbook ?? extras.attemptsBefore ?? extras.parent ?? extras.resets) !== undefined) return true;
   if ((extras.otherUsage ?? extras.firstIndex ?? extras.extendedTs ?? extras.cells ?? extras.model) !== undefined) return true;
-  const { key, after, approval, usage, spent, files, passedTo, trials, stack, retriedIndex, losses = 0 } = extras;
-  return losses > 0 || (key ?? after ?? approval ?? usage ?? spent ?? files ?? passedTo ?? trials ?? stack ?? retriedIndex) !== undefined;
+  const { usage, spent, files, passedTo, trials, stack, retriedIndex, losses = 0 } = extras;
+  return losses > 0 || (usage ?? spent ?? files ?? passedTo ?? trials ?? stack ?? retriedIndex) !== undefined;
 }
 
 /** The sum of a measure that depends only on a task's shared fields and extras. Neighbours often have the same. */

@@ -4,7 +4,8 @@ import { parentOf } from './children.ts';
 import { raceOf } from './races.ts';
 import type { StoredTask } from './stored-task.ts';
 import type { TaskApplyContext } from './task-apply-context.ts';
-import type { StoredSource, Task } from './task.ts';
+import type { StoredSource } from './task-options.ts';
+import type { Task } from './task.ts';
 
 type Tables = Pick<TaskApplyContext, 'tasks' | 'batches'>;
 

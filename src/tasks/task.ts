@@ -1,8 +1,7 @@
 import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
-import { type Instructions, instructionsLength } from '../core/instructions.ts';
-import type { TaskSource } from '../core/source.ts';
 import { maxHistory } from './limits.ts';
 import { emptyLogbook, type Logbook } from './logbook.ts';
+import { optionNames, optionsLength, type TaskOptions } from './task-options.ts';
 import { textHash } from './text-hash.ts';
 
 /** JSON text of a payload or a result. The state machine parses only the results that it compares (`agreement.ts`). */
@@ -42,44 +41,6 @@ export const defaultQueue = 'default';
 export type Amounts = ReadonlyMap<string, number>;
 
 export const millionthsOf = (amount: number): number => Math.round(amount * 1e6);
-
-/** The source of a task or a batch, as the state keeps it. */
-export interface StoredSource extends Omit<TaskSource, 'commit'> {
-  /** Undefined after a move that has named no commit. The next worker then brings its own. */
-  readonly commit?: string | undefined;
-  /** The index at which a worker first took it up, or a person last moved it. Undefined before a worker has. */
-  readonly boundIndex?: LogIndex | undefined;
-  /** The first rows that have died of a check which also fails on this commit. */
-  readonly failures?: readonly string[] | undefined;
-}
-
-/** The fields of a submission that few tasks have. docs/cli.md#task-submit describes each. */
-export interface TaskOptions extends Instructions {
-  readonly title?: string | undefined;
-  readonly labels?: Readonly<Record<string, string>> | undefined;
-  readonly after?: readonly TaskId[] | undefined;
-  readonly afterFailure?: 'wait' | 'cancel' | 'run' | undefined;
-  readonly approval?: 'person' | 'vote' | undefined;
-  readonly key?: string | undefined;
-  readonly inOrder?: boolean | undefined;
-  readonly correlation?: string | undefined;
-  readonly traceparent?: string | undefined;
-  readonly tracestate?: string | undefined;
-  readonly baggage?: string | undefined;
-  readonly attemptTimeoutMs?: number | undefined;
-  readonly budget?: Readonly<Record<string, number>> | undefined;
-  /** The only agent that may ever run it. */
-  readonly to?: string | undefined;
-  /** The capabilities that race for it. No agent gets such a task itself (`races.ts`). */
-  readonly race?: readonly string[] | undefined;
-  /** The number of different agents whose answers must be equal for the race to succeed (`agreement.ts`). */
-  readonly agree?: number | undefined;
-  /** The fields of the answers that are compared. If undefined, whole answers are. */
-  readonly agreeOn?: readonly string[] | undefined;
-  readonly source?: StoredSource | undefined;
-  /** The batch of which it is a row. */
-  readonly batch?: string | undefined;
-}
 
 /** The tie of a child to the task that has spawned it. */
 export interface ParentLink {
@@ -302,32 +263,16 @@ export const heirOf = ({ extras }: Pick<Task, 'extras'>): string | undefined =>
 /** The agent for which the task waits, if its submission or a release has named one. */
 export const namedAgentOf = (task: Pick<Task, 'extras'>): string | undefined => task.extras?.to ?? heirOf(task);
 
-function lengthOf(texts: readonly (string | undefined)[]): number {
+function lengthOf(texts: readonly string[]): number {
   let length = 0;
-  for (const text of texts) length += text?.length ?? 0;
+  for (const text of texts) length += text.length;
   return length;
 }
 
 /** Length of the capabilities that the task requires, and of its options. */
 export function needsLength({ requires, extras }: Pick<Task, 'requires' | 'extras'>): number {
   if (extras === undefined) return lengthOf(requires);
-  const { title, key, correlation, traceparent, tracestate, baggage, after = [], labels = {}, race = [], agreeOn = [] } = extras;
-  const own =
-    instructionsLength(extras) +
-    lengthOf([
-      title,
-      key,
-      correlation,
-      traceparent,
-      tracestate,
-      baggage,
-      extras.source?.name,
-      extras.cells,
-      extras.to,
-      ...race,
-      ...agreeOn,
-    ]);
-  return own + lengthOf(requires) + lengthOf(after) + lengthOf(Object.keys(labels)) + lengthOf(Object.values(labels));
+  return lengthOf(requires) + optionsLength(extras, optionNames) + (extras.cells?.length ?? 0);
 }
 
 /** Length of its error and of that one's stack. */

@@ -3,7 +3,7 @@ import { BareLeader } from '../../sim/balance/bare-leader.ts';
 import { rowsLike } from '../../sim/drill/rows.ts';
 import { defined } from '../../src/core/assert.ts';
 import { type TaskId, taskId } from '../../src/core/ids.ts';
-import type { TaskOptions } from '../../src/tasks/task.ts';
+import type { TaskOptions } from '../../src/tasks/task-options.ts';
 import { submission } from '../support/state/log.ts';
 
 const batch = taskId('b');

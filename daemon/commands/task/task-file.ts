@@ -1,5 +1,6 @@
 import { InvalidArgumentError } from 'commander';
 import * as z from 'zod';
+import { taskOptionNames } from '../../../src/contract/answers/tasks.ts';
 import { isObject } from '../../../src/core/object-of.ts';
 import { duration, keyword, list, pairs, unitRemarks } from '../../cli/arguments.ts';
 import type { ListKind } from '../../cli/document.ts';
@@ -56,9 +57,7 @@ const folded = (name: string): string => name.toLowerCase().replaceAll(/[-_]/g, 
 
 /** The fields of HTTP by their names and those of their flags, in any spelling. */
 const fieldsByName: ReadonlyMap<string, string> = new Map([
-  ...[...readings.keys(), 'payload', 'prompt', 'answerSchema', 'traceparent', 'tracestate', 'baggage'].map(
-    (field) => [folded(field), field] as const,
-  ),
+  ...[...readings.keys(), 'payload', ...taskOptionNames].map((field) => [folded(field), field] as const),
   ...durations.map((name) => [folded(name), `${name}Ms`] as const),
   ['at', 'startAt'],
 ]);

@@ -4,11 +4,11 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { ReusedAnswer } from '../../state/commands/submit-rows.ts';
-import { optionNames } from '../../state/submission.ts';
 import { upgradeNeeded } from '../../state/versions.ts';
 import type { Submission } from '../../state/work-fields.ts';
 import type { StoredBatch } from '../../tasks/batches.ts';
 import { lastInGroup, rowOf } from '../../tasks/rows.ts';
+import { optionsWith } from '../../tasks/task-options.ts';
 import type { Task } from '../../tasks/task.ts';
 import { batchNamed } from './batch-view.ts';
 import { readRows } from './read-rows.ts';
@@ -19,19 +19,8 @@ import { readRows } from './read-rows.ts';
 /** Limits of one request. The client sends the remaining rows again. */
 const [maxReads, maxBytes, maxHeldText] = [32, 512 * 1024, 16 * 2 ** 20];
 
-/** Options that have no influence on an answer. All others must be equal. */
-const incidental: ReadonlySet<string> = new Set([
-  'title',
-  'labels',
-  'key',
-  'inOrder',
-  'correlation',
-  'traceparent',
-  'tracestate',
-  'baggage',
-  'attemptTimeoutMs',
-  'budget',
-]);
+/** The options that have an influence on an answer. */
+const comparedOptions = optionsWith('reuse', 'equal');
 
 /** The answers of an earlier batch, for the new rows of one request. */
 export class EarlierAnswers {
@@ -127,7 +116,7 @@ export class EarlierAnswers {
 
   #checkOptions({ extras, requires }: Task): void {
     const earlier = { ...extras, ...this.#batch.input?.instructions };
-    const other = optionNames.find((name) => !incidental.has(name) && !isDeepStrictEqual(earlier[name], this.#model.options?.[name]));
+    const other = comparedOptions.find((name) => !isDeepStrictEqual(earlier[name], this.#model.options?.[name]));
     if (other !== undefined) throw this.#refusal(`its rows differ in the option ${other}`);
     const capability = this.#model.requires.find((each) => !requires.includes(each));
     if (capability !== undefined) throw this.#refusal(`its rows did not require ${capability}`);

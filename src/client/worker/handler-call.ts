@@ -1,7 +1,9 @@
 import { renderTemplate } from '../../contract/template.ts';
 import { isTemporary } from '../../core/retry.ts';
+import { pickTraceHeaders } from '../../core/trace-headers.ts';
 import { maxModelLength } from '../../state/bounds.ts';
 import { isOmitted } from '../../tasks/handed-texts.ts';
+import { handlerOptions, pickOptions } from '../../tasks/task-options.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { failedWith } from '../answers.ts';
 import { warnOfUnknown } from '../known-options.ts';
@@ -240,7 +242,7 @@ class HandlerContext implements TaskContext {
 
 /** The task as its handler sees it. */
 function workerTask({ task, news }: Attempt): WorkerTask {
-  const { taskId: id, createdIndex, type, payload, queue = defaultQueue, correlation, traceparent, baggage, after } = task;
+  const { taskId: id, createdIndex, type, payload, queue = defaultQueue, correlation, after } = task;
   return {
     id,
     createdIndex,
@@ -248,15 +250,14 @@ function workerTask({ task, news }: Attempt): WorkerTask {
     payload: JSON.parse(payload),
     queue,
     correlation: correlation ?? undefined,
-    traceparent: traceparent ?? undefined,
-    tracestate: task.tracestate ?? undefined,
-    baggage: baggage ?? undefined,
+    ...pickTraceHeaders(task),
     after: (after ?? []).map(({ result, ...before }) => ({
       ...before,
       result: typeof result === 'string' ? JSON.parse(result) : undefined,
       ...(isOmitted(before.state, result) && { omitted: true }),
     })),
     usage: (totals) => news.setUsage(totals),
+    ...pickOptions(task, handlerOptions),
     ...(typeof task.prompt === 'string' && { prompt: renderTemplate(task.prompt, JSON.parse(payload)) }),
     ...(typeof task.answerSchema === 'string' && { answerSchema: JSON.parse(task.answerSchema) }),
   };

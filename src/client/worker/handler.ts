@@ -1,9 +1,10 @@
 import { type RestScope, restScopes } from '../../tasks/resting.ts';
+import type { HandlerOption } from '../../tasks/task-options.ts';
 import type { TaskState } from '../../tasks/task.ts';
-import type { AttachedFile, Usage } from '../types.ts';
+import type { AttachedFile, TaskSubmission, Usage } from '../types.ts';
 import type { StepContext } from './step-context.ts';
 
-export interface WorkerTask {
+export interface WorkerTask extends Pick<TaskSubmission, HandlerOption> {
   readonly id: string;
   /** Tells it from an earlier task with the same id. Undefined before state version 6. */
   readonly createdIndex?: number | undefined;
@@ -17,7 +18,6 @@ export interface WorkerTask {
   readonly correlation: string | undefined;
   /** W3C Trace Context: the span of this attempt if the cluster sends traces, otherwise that of the submitter. */
   readonly traceparent: string | undefined;
-  readonly tracestate?: string | undefined;
   readonly baggage: string | undefined;
   /**
    * Its predecessors, with their results. Beyond 64 KiB in all, the worker reads them one by one. They are

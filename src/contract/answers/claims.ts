@@ -1,7 +1,9 @@
 import * as z from 'zod';
+import { handlerOptions } from '../../tasks/task-options.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { instructionFields } from './instructions.ts';
 import { answerParts } from './parts.ts';
+import { optionFields } from './tasks.ts';
 
 const { text, ms, named, listOf, count } = answerParts;
 
@@ -24,8 +26,7 @@ export const claimedAnswer = named(
     queue: text.optional().describe('absent for the queue default'),
     correlation: text.optional(),
     traceparent: text.optional(),
-    tracestate: text.optional(),
-    baggage: text.optional(),
+    ...optionFields(handlerOptions),
     ...instructionFields,
     after: z
       .array(z.object({ id: text, state: z.enum(taskStates), result: z.unknown().optional(), omitted: z.literal(true).optional() }))

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { failureCodes } from '../../core/errors.ts';
+import { type ClientOption, clientOptions } from '../../tasks/task-options.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { instructionFields } from './instructions.ts';
 import { answerParts } from './parts.ts';
@@ -113,7 +114,16 @@ export const taskAnswerFields = {
       note: text.optional(),
     }),
   ),
-};
+} satisfies Record<ClientOption, z.ZodType> & z.ZodRawShape;
+
+/** The options that are fields of a submission and of a task's answer. */
+export const taskOptionNames = clientOptions;
+
+/** The fields of a task's answer for the named options. */
+export const optionFields = <Name extends ClientOption>(names: readonly Name[]): Pick<typeof taskAnswerFields, Name> =>
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion -- each name gets its own field
+  Object.fromEntries(names.map((name) => [name, taskAnswerFields[name]])) as Pick<typeof taskAnswerFields, Name>;
+
 export const taskAnswer = named('Task', z.object(taskAnswerFields));
 
 /** The fields that a schedule gives its tasks. */

@@ -29,6 +29,7 @@ import { hasKeyIfInOrder, inOrderRule } from '../../state/input-rules.ts';
 import { maxUnits } from '../../tasks/limits.ts';
 import { areDistinct } from '../../state/work-fields.ts';
 import { restScopes } from '../../tasks/resting.ts';
+import type { ClientOption } from '../../tasks/task-options.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { maxOutputOffset } from '../../wire/output.ts';
 import { historyFilterFields } from '../history.ts';
@@ -119,7 +120,7 @@ export const taskBody = z.strictObject({
     .refine(isTracestate, 'must be in the form of W3C Trace Context: name=value,name=value')
     .optional(),
   baggage: z.string().max(maxBaggageLength).regex(baggagePattern, 'must be in the form of W3C Baggage: name=value,name=value').optional(),
-});
+} satisfies Record<ClientOption, z.ZodType> & z.ZodRawShape);
 
 const checkedTask = taskBody.refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule });
 export const tasksBody = z.union([z.array(checkedTask).max(1000), checkedTask]);

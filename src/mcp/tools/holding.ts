@@ -4,6 +4,7 @@ import { taskAnswer } from '../../contract/answers/tasks.ts';
 import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
+import { pickTraceHeaders } from '../../core/trace-headers.ts';
 import { type Asker, hasCode, rest, segment, unless } from '../cluster.ts';
 import { agentPath, type AgentStanding, dateAfter, heldView, type HeldWork, holdingsOf, leaseSchema, workPath } from '../standing.ts';
 import { mcpTool, type ToolCall, toolFields, type ToolOutcome, waitingTool } from '../tool.ts';
@@ -87,7 +88,7 @@ async function whereIs(work: string, ask: Asker): Promise<{ readonly why: string
 }
 
 async function taken(held: HeldWork, { ask }: ToolCall, lead = 'You hold'): Promise<ToolOutcome> {
-  const { taskId, type, title, error, traceparent, tracestate, baggage } = held;
+  const { taskId, type, title, error } = held;
   const left = await noteAt(ask, handOverKey(taskId)).catch(unless('forbidden'));
   const notes = [...(error === undefined ? [] : [`an earlier attempt failed: ${error}`]), ...(left === undefined ? [] : [left.text])];
   const lack = held.after.some(({ omitted }) => omitted) ? ' Long results in `after` are omitted: see `read` there.' : '';
@@ -97,9 +98,7 @@ async function taken(held: HeldWork, { ask }: ToolCall, lead = 'You hold'): Prom
     data: { work: { ...heldView(held), ...(await savedWorkOf(held, ask)), notes: notes.length === 0 ? undefined : notes } },
     next: 'do it, then finish',
     rest: 'parts',
-    traceparent,
-    tracestate,
-    baggage,
+    trace: pickTraceHeaders(held),
   };
 }
 

@@ -61,7 +61,8 @@ const submittedSchema = z.object({
 });
 
 /** Submits tasks for any agent, or for the caller's swarm if its token is only for that. */
-export async function submitAll(tasks: readonly object[], { ask, agent, traceparent, tracestate, baggage }: ToolCall) {
+export async function submitAll(tasks: readonly object[], { ask, agent, trace }: ToolCall) {
+  const { traceparent, tracestate, baggage } = trace;
   // As a field, the state would be refused while an upgrade is unfinished.
   const headers = traceparent === undefined || tracestate === undefined ? {} : { traceparent, tracestate };
   const submit = async (swarm?: string) => {

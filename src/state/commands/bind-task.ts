@@ -4,7 +4,7 @@ import { ownNeedsOf } from '../../tasks/passing.ts';
 import { signatureOf } from '../../tasks/signature.ts';
 import { type SourcePlace, sourcePlaceOf, wantedSourceOf } from '../../tasks/sources.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
-import type { StoredSource } from '../../tasks/task.ts';
+import type { StoredSource } from '../../tasks/task-options.ts';
 import { command } from '../command.ts';
 import { flag } from '../field.ts';
 import { holding, isRefusal } from '../holding.ts';

@@ -1,6 +1,6 @@
 import { isSameRepository, repositoryCapability, type TaskSource } from '../../core/source.ts';
 import { isPausedByBase, sourcePlaceOf } from '../../tasks/sources.ts';
-import type { StoredSource } from '../../tasks/task.ts';
+import type { StoredSource } from '../../tasks/task-options.ts';
 import { command } from '../command.ts';
 import { oneOf, optional, taskName } from '../field.ts';
 import { done, type ApplyContext, unknownTask } from '../apply-context.ts';

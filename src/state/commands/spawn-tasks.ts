@@ -3,6 +3,7 @@ import { withAncestors, linkTo } from '../../tasks/children.ts';
 import { amended, type SavedStep, stepNamed } from '../../tasks/logbook.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { emitStep } from '../../tasks/task-apply-context.ts';
+import { optionsWith, pickOptions, type TaskOptions } from '../../tasks/task-options.ts';
 import { logbookOf, type ParentLink } from '../../tasks/task.ts';
 import { admit } from '../admission.ts';
 import { command } from '../command.ts';
@@ -92,13 +93,19 @@ export const spawnTasks = command({
   },
 });
 
-/** The child with the swarm, correlation and trace of its parent, unless it has its own. */
+const childOptions = optionsWith('child', true);
+
+/** The child with the swarm of its parent, and the options that children inherit, unless it has its own. */
 export function inheriting({ swarm, extras = {} }: StoredTask, child: Submission): Submission {
-  const { correlation = extras.correlation, traceparent = extras.traceparent, baggage = extras.baggage } = child.options ?? {};
+  const own = child.options;
+  const options: { -readonly [Name in keyof TaskOptions]: TaskOptions[Name] } = {
+    ...own,
+    ...pickOptions(extras, childOptions),
+    ...pickOptions(own, childOptions),
+  };
   // The vendors' state belongs to one trace.
-  const tracestate =
-    child.options?.tracestate ?? (traceIdIn(traceparent) === traceIdIn(extras.traceparent) ? extras.tracestate : undefined);
-  return { ...child, swarm: child.swarm ?? swarm, options: { ...child.options, correlation, traceparent, tracestate, baggage } };
+  if (traceIdIn(options.traceparent) !== traceIdIn(extras.traceparent)) options.tracestate = own?.tracestate;
+  return { ...child, swarm: child.swarm ?? swarm, options };
 }
 
 const traceIdIn = (traceparent: string | undefined): string | undefined => traceparent?.split('-')[1];

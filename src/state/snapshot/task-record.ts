@@ -3,7 +3,8 @@ import { merged } from '../../core/merged.ts';
 import { signatureOf } from '../../tasks/signature.ts';
 import { mayShare } from '../../tasks/runs.ts';
 import { sharedFields, StoredTask } from '../../tasks/stored-task.ts';
-import { defaultQueue, dismissals, historyItem, maxTasksPerCommand, type TaskExtras, type TaskOptions } from '../../tasks/task.ts';
+import { optionFacts, optionNames, pickOptions, type TaskOptions } from '../../tasks/task-options.ts';
+import { defaultQueue, dismissals, historyItem, maxTasksPerCommand, type TaskExtras } from '../../tasks/task.ts';
 import type { Orphan } from '../../tasks/task-table.ts';
 import { json } from '../json-field.ts';
 import { orderedSource } from '../source-fields.ts';
@@ -162,32 +163,13 @@ export function readTask(fields: RecordFields): StoredTask {
   return new StoredTask({ id, place, payload, digest, extras, fence, result }, sharedFields(task));
 }
 
+const snapshotOrder = optionNames.toSorted((a, b) => optionFacts[a].snapshotPlace - optionFacts[b].snapshotPlace);
+
 /** In a fixed order, because the text enters the hash of the state. */
-function optionsText(options: TaskOptions = {}): string {
-  const { title, labels, after, afterFailure, approval, key, inOrder, correlation, traceparent, baggage, attemptTimeoutMs } = options;
-  return JSON.stringify({
-    title,
-    labels,
-    after,
-    afterFailure,
-    approval,
-    key,
-    inOrder,
-    correlation,
-    traceparent,
-    baggage,
-    attemptTimeoutMs,
-    batch: options.batch,
-    budget: options.budget,
-    race: options.race,
-    agree: options.agree,
-    agreeOn: options.agreeOn,
-    source: options.source && orderedSource(options.source),
-    prompt: options.prompt,
-    answerSchema: options.answerSchema,
-    to: options.to,
-    tracestate: options.tracestate,
-  });
+function optionsText(options: TaskOptions | undefined): string {
+  const ordered = pickOptions(options, snapshotOrder);
+  if (ordered.source !== undefined) ordered.source = orderedSource(ordered.source);
+  return JSON.stringify(ordered);
 }
 
 const readOptions = (fields: RecordFields): TaskOptions => fields.field(optionsField);

@@ -2,8 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { simulate } from '../../../sim/testing/index.ts';
+import { simulate, type Simulation } from '../../../sim/testing/index.ts';
 import { FatalTaskError, type TaskContext } from '../../../src/client/index.ts';
+import { optionsWith, pickOptions } from '../../../src/tasks/task-options.ts';
+import { optionSamples } from '../../support/state/option-samples.ts';
 import { errorOf, small } from './support.ts';
 
 const plain = { id: 'order-1', type: 'order', state: 'dead', payload: 'Grüße', steps: [{ name: 'charge', kind: 'run', value: 7 }] };
@@ -57,6 +59,47 @@ describe('quorate/testing from an exported task', () => {
       await settle();
       expect(runs).to.deep.equal(['ship', 'ship', 'bill', 'bill']);
       expect(await client.tasks.get('order-1')).to.include({ result: 'unread' });
+    });
+  });
+
+  it('gives the handler what the real handler saw, with every option that a replay keeps @slow', async () => {
+    const options = pickOptions(optionSamples, optionsWith('replay', true));
+    const seen: object[] = [];
+    let exported = '';
+    const work = async ({ client, worker, settle }: Simulation): Promise<void> => {
+      worker().onTask('order', async (task, { traceparent, tracestate, attemptTimeoutMs }) => {
+        seen.push({
+          task: { ...task, usage: undefined, createdIndex: undefined },
+          context: { traceparent, tracestate, hasTimeout: attemptTimeoutMs !== undefined },
+        });
+        throw new FatalTaskError('a bug');
+      });
+      await settle();
+      expect(await client.tasks.get('order-1')).to.deep.include(options);
+      for await (const task of client.history.export()) exported += linesOf(task);
+    };
+    await simulate(small, async (simulation) => {
+      await simulation.client.tasks.submit({ id: 'cart', type: 'cart' });
+      await simulation.client.tasks.cancel('cart');
+      await simulation.client.tasks.submit({ id: 'order-1', type: 'order', payload: { n: 1 }, ...options, afterFailure: 'run' });
+      await work(simulation);
+    });
+
+    await simulate({ ...small, from: fileWith(exported) }, work);
+
+    expect(seen).to.have.length(2);
+    expect(seen[1]).to.deep.equal(seen[0]);
+    expect(seen[1]).to.deep.nested.include({ 'task.prompt': 'Rate 1', 'context.hasTimeout': true });
+  });
+
+  it("saves all steps, although that takes longer than the task's attempt timeout @slow", () => {
+    const steps = Array.from({ length: 200 }, (_, at) => ({ name: `s${at}`, kind: 'run', value: at }));
+    const from = fileWith(linesOf({ ...plain, steps, attemptTimeoutMs: 100 }));
+    return simulate({ ...small, from }, async ({ client }) => {
+      const task = await client.tasks.get('order-1');
+
+      expect(task).to.include({ state: 'pending', attemptTimeoutMs: 100 });
+      expect(task.error).to.equal(undefined);
     });
   });
 

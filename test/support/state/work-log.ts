@@ -2,7 +2,8 @@ import { type AgentId, agentId, taskId } from '../../../src/core/ids.ts';
 import { restoreForeign } from '../../../src/replica/liars/contradictions.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import { closedGates } from '../../../src/tasks/gates/all.ts';
-import type { TaskOptions, TaskState } from '../../../src/tasks/task.ts';
+import type { TaskOptions } from '../../../src/tasks/task-options.ts';
+import type { TaskState } from '../../../src/tasks/task.ts';
 import type { UsageReport } from '../../../src/tasks/usage.ts';
 import { a1, Log, registration, submission } from './log.ts';
 
