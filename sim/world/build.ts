@@ -1,6 +1,8 @@
 import { failure, QuorateError } from '../../src/core/errors.ts';
+import type { NodeId } from '../../src/core/ids.ts';
 import { Assembly } from '../../src/node/assembly.ts';
 import type { LockService } from '../../src/node/service.ts';
+import type { Advert } from '../../src/partition/advert.ts';
 import { restoreState } from '../../src/replica/snapshots/snapshots.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { newestVersion } from '../../src/state/versions.ts';
@@ -17,6 +19,16 @@ export function refuseLaterCalls({ locks }: { readonly locks?: Partial<LockServi
   if (locks === undefined) return;
   locks.waitForEnd ??= () => Promise.reject(new QuorateError(failure('invalid_argument', 'unknown kind of request "loss"')));
 }
+
+/** The partition protocol of either build. Release 1.3.0 calls an advert a row. */
+interface AdvertReader {
+  advert?(node: NodeId): { readonly advert: Advert } | undefined;
+  row?(node: NodeId): { readonly row: Advert } | undefined;
+}
+
+/** The newest advert of `node` that the protocol knows. */
+export const knownAdvert = (protocol: AdvertReader, node: NodeId): Advert | undefined =>
+  protocol.advert?.(node)?.advert ?? protocol.row?.(node)?.row;
 
 /** Every second node runs the earlier build, until it gets a release that is newer. */
 export const buildOf = (index: number, release: number, earlier: Build | undefined): Build =>
