@@ -1,3 +1,5 @@
+import type { endAnswer, taskHistoryAnswer } from '../contract/history.ts';
+import type { View } from '../contract/view.ts';
 import { repositoryAmong } from '../core/source.ts';
 import type { Gap } from '../history/queries.ts';
 import { type HistoryRecord, type PastAttempt, type RecordOf, shortError } from '../tasks/history-records.ts';
@@ -15,25 +17,34 @@ export const gapsView = (gaps: readonly Gap[]): readonly { readonly from: string
     ? undefined
     : gaps.map(({ firstTs, lastTs }) => ({ from: new Date(firstTs).toISOString(), to: new Date(lastTs).toISOString() }));
 
-export const endView = (node: Viewer, { task }: RecordOf<'end'>, isRetried: boolean, full: boolean): Record<string, unknown> =>
-  Object.assign(full ? taskView(node, task) : summaryView(task), {
-    reason: task.history.at(-1)?.reason,
-    retried: isRetried || undefined,
-    archived: true,
-    ...(full && task.extras?.logbook && logbookView(task.extras.logbook)),
-  });
+type End = View<typeof endAnswer>;
+
+const endMarks = ({ task, ts }: RecordOf<'end'>, isRetried: boolean): Pick<End, 'endedAt' | 'reason' | 'retried' | 'archived'> => ({
+  endedAt: dateOf(task.endedTs ?? ts),
+  reason: task.history.at(-1)?.reason,
+  retried: isRetried || undefined,
+  archived: true,
+});
+
+/** A task as it was at its end. */
+export const wholeEndView = (node: Viewer, end: RecordOf<'end'>, isRetried: boolean): View<typeof taskHistoryAnswer>['ends'][number] =>
+  Object.assign(taskView(node, end.task), endMarks(end, isRetried), end.task.extras?.logbook && logbookView(end.task.extras.logbook));
+
+/** Without `full`, only the small fields of the task. */
+export const endView = (node: Viewer, end: RecordOf<'end'>, isRetried: boolean, full: boolean): End =>
+  full ? wholeEndView(node, end, isRetried) : Object.assign(summaryView(end.task), endMarks(end, isRetried));
 
 /** With the outcomes of the children, so that a test can go on from here. */
-function logbookView(logbook: Logbook): Record<string, unknown> {
+function logbookView(logbook: Logbook): Pick<End, 'steps' | 'saved' | 'signals' | 'children'> {
   const { items: steps, saved, signals, children } = stepsView(logbook);
-  const outcomes = new Map<string, object>(
+  const outcomes = new Map<string, { result: unknown; error: string | undefined }>(
     logbook.ends.map(({ id, result, error }) => [id, { result: result && shownJson(result), error }]),
   );
   return { steps, saved, signals, children: children.map((child) => Object.assign(child, outcomes.get(child.id))) };
 }
 
 /** It is the same for a summary and for a whole task, so for all nodes, whether they have written the record or not. */
-function summaryView(task: Task): Record<string, unknown> {
+function summaryView(task: Task): Omit<End, 'endedAt'> {
   const { title, labels, after, correlation, usage } = task.extras ?? {};
   const spent = spentBy(task);
   return {
@@ -46,7 +57,7 @@ function summaryView(task: Task): Record<string, unknown> {
     attempt: task.attempt,
     agent: task.agent,
     // Tells a list that the payload is the prompt of a change.
-    requires: repositoryAmong(task.requires) && task.requires,
+    requires: repositoryAmong(task.requires) === undefined ? undefined : task.requires,
     error: shortError(task.error),
     title,
     labels,
@@ -57,13 +68,12 @@ function summaryView(task: Task): Record<string, unknown> {
     createdIndex: task.createdIndex,
     createdAt: dateOf(task.createdTs),
     startedAt: dateOf(task.assignedTs),
-    endedAt: dateOf(task.endedTs),
     waitedMs: waitedMsOf(task),
     durationMs: durationMsOf(task),
   };
 }
 
-export function attemptView({ createdIndex, ts }: HistoryRecord, past: PastAttempt): Record<string, unknown> {
+export function attemptView({ createdIndex, ts }: HistoryRecord, past: PastAttempt): View<typeof taskHistoryAnswer>['attempts'][number] {
   const { attempt, fence, agent, startedTs, reason, error, stack, usage } = past;
   return {
     createdIndex,

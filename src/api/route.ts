@@ -2,15 +2,19 @@ import type { FastifyReply } from 'fastify';
 import * as z from 'zod';
 import { untilFirstFlaw } from '../contract/first-flaw.ts';
 import { emptyBody, maxAgeQuery } from '../contract/requests/general.ts';
+import type { View } from '../contract/view.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
 import type { Command } from '../state/commands.ts';
-import type { CommandResult } from '../state/results.ts';
+import type { CommandResult, ResultValue } from '../state/results.ts';
 import type { Subject } from '../state/subject.ts';
 import type { Scope } from '../state/tokens.ts';
+import type { CellRule } from './cell-rule.ts';
+import type { Answers, Encoded, StatusAndBody, UndeclaredFields } from './declared-answer.ts';
 import type { Need } from './needs.ts';
 import type { Fetch } from './port/own-certificate.ts';
+import type { Problem } from './problem.ts';
 
 /** A request whose parts were validated by the route's schemas. */
 interface Request<Params, Query, Body> {
@@ -56,24 +60,52 @@ export type Submit = (command: Command, idempotencyKey?: string) => Promise<Comm
 /** How much of a response was handed to the system before its connection was lost. */
 export type Sent = 'all' | 'part' | 'nothing';
 
-export interface RouteAnswer {
-  readonly status?: number;
+interface AnswerFacts<Again> {
   readonly headers?: Readonly<Record<string, string>>;
-  /** JSON, bytes to download, or what `contentType` says. Undefined if the handler writes the response. */
-  readonly body: unknown;
   readonly contentType?: string;
   /** Some items failed for now: a repeated request is executed again. */
   readonly isPartial?: boolean;
   /** Called when the response has ended. */
   readonly onEnded?: (sent: Sent) => void;
   /** The answer to a repeat with the same key, if it may differ. Undefined: the repeat is executed again. */
-  readonly again?: (turnOfRepeat: () => Promise<void>) => Promise<RouteAnswer | undefined>;
+  readonly again?: (turnOfRepeat: () => Promise<void>) => Promise<Again | undefined>;
 }
+
+/** The answer of any route, for the code that passes answers on. */
+export interface RouteAnswer extends AnswerFacts<RouteAnswer> {
+  readonly status?: number;
+  /** JSON, bytes to download, or what `contentType` says. Undefined if the handler writes the response. */
+  readonly body: unknown;
+}
+
+/** An answer that a route with these `answers` may give. */
+export type AnswerTo<A extends Answers> = RouteAnswer & StatusAndBody<A> & AnswerFacts<StatusAndBody<A>>;
+
+/** An answer with the status 200 and a body of this schema. */
+export type Ok<Schema extends z.ZodType> = AnswerTo<{ 200: Schema }>;
+
+/** The answer of a handler that has written the response itself. */
+export const alreadySent = { body: undefined, isSent: true } as const;
+
+/** Answers that need no schema of the route: OpenAPI describes each route's errors as problems. */
+type Undescribed = typeof alreadySent | { readonly status: 503; readonly contentType: 'application/problem+json'; readonly body: Problem };
+
+/** A `Route`, unless the handler sends fields that the schemas lack. Then the compiler's error names them. */
+type Checked<
+  A extends Answers,
+  Given extends RouteAnswer,
+  Fields = UndeclaredFields<Exclude<Given, Undescribed>['body'], View<A[keyof A]>>,
+> = [Fields] extends [never] ? Route : { readonly undeclaredFields: Fields };
+
+/** Encodes a body early, and keeps its type for the check against the route's schema. */
+export const jsonText = <T>(body: T): Encoded<T> => JSON.stringify(body) as Encoded<T>;
+export const jsonBytes = <T>(body: T): Encoded<T> => Buffer.from(JSON.stringify(body)) as Encoded<T>;
 
 export interface Route {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   /** In fastify's syntax: `/v1/agents/:id`. */
   readonly path: string;
+  readonly cell: CellRule;
   readonly needs: Need;
   /** Whether a node that replays its log catches up before it trusts a token. Default: for `submit` and `work`. */
   readonly awaitsReplay?: boolean | undefined;
@@ -87,15 +119,21 @@ export interface Route {
   readonly params: z.ZodType | undefined;
   readonly query: z.ZodType;
   readonly body: z.ZodType | undefined;
-  /** Keyed by status: the schema of the JSON, or the media type of another format. */
-  readonly answers: Readonly<Record<number, z.ZodType | string>>;
+  readonly answers: Answers;
   handle(parts: { params: unknown; query: unknown; body: unknown }, rest: RouteContext): Promise<RouteAnswer> | RouteAnswer;
 }
 
 /** Defines a route: its handler, and the schemas that validate requests and describe them in the OpenAPI document. */
-export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodType>(definition: {
+export function route<
+  P extends z.ZodType,
+  Q extends z.ZodType,
+  B extends z.ZodType,
+  A extends Answers,
+  const Given extends AnswerTo<A> | Undescribed,
+>(definition: {
   readonly method: Route['method'];
   readonly path: string;
+  readonly cell: CellRule;
   readonly needs: Need;
   readonly awaitsReplay?: boolean;
   readonly summary: string;
@@ -105,13 +143,13 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
   readonly params?: P;
   readonly query: Q;
   readonly body?: B;
-  readonly answers: Route['answers'];
-  handle(request: Request<z.infer<P>, z.infer<Q>, z.infer<B>>): Promise<RouteAnswer> | RouteAnswer;
-}): Route {
+  readonly answers: A;
+  handle(request: Request<z.infer<P>, z.infer<Q>, z.infer<B>>): Promise<Given> | Given;
+}): Checked<A, Given> {
   const { method, isWait, params, query, body } = definition;
   /** An empty query, which most requests have, with its defaults. */
   let emptyQuery: z.infer<Q> | undefined;
-  return {
+  const defined: Route = {
     ...definition,
     isWait: method === 'GET' || isWait === true,
     params,
@@ -143,6 +181,7 @@ export function route<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodT
       });
     },
   };
+  return defined as Checked<A, Given>;
 }
 
 /** True for the query of a route that reads the state. It takes `maxAge` besides its own fields. */
@@ -217,6 +256,13 @@ export async function readHeaders(
 export function resultOf(result: CommandResult): CommandResult & { readonly ok: true } {
   if (!result.ok) throw new QuorateError(result.failure);
   return result;
+}
+
+/** The value of a command that succeeded. One of another kind is that of an earlier command with the same key. */
+export function valueOf<Kind extends ResultValue['kind']>(result: CommandResult, kind: Kind): Extract<ResultValue, { kind: Kind }> {
+  const { value } = resultOf(result);
+  if (value.kind !== kind) throw new QuorateError(failure('idempotency_conflict', 'another request has used this Idempotency-Key'));
+  return value as Extract<ResultValue, { kind: Kind }>;
 }
 
 export const indexHeader = (index: number): Record<string, string> => ({ 'quorate-index': String(index) });

@@ -181,6 +181,7 @@ async function routesOf(
     route({
       method: 'GET',
       path: '/openapi.json',
+      cell: 'own',
       needs: 'read',
       summary: 'This document',
       query: noQuery,

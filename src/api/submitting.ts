@@ -1,8 +1,10 @@
 import { hash, randomUUID } from 'node:crypto';
+import type { submittedAnswer, taskChangeAnswer } from '../contract/answers/tasks.ts';
 import { requestParts } from '../contract/requests/parts.ts';
 import type { TaskRequest } from '../contract/requests/tasks.ts';
 import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
 import { drawnId, hashedPart } from '../core/cell.ts';
+import { defined } from '../core/assert.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
 import { type TaskId, taskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
@@ -15,7 +17,7 @@ import { keyConflict, submissionOf } from '../state/submission.ts';
 import { encodeSessionCommand, refusalOfEncoded } from '../wire/commands.ts';
 import { submitJoined } from './joined-submit.ts';
 import { withFirstDigest } from './legacy.ts';
-import { indexHeader, parsePart, resultOf, type RouteAnswer, type Submit } from './route.ts';
+import { type AnswerTo, indexHeader, type Ok, parsePart, resultOf, type Submit } from './route.ts';
 import { needsIn, sourceOfRequest } from './sources.ts';
 import { traceOptionsOf, withoutSpareHeaders } from './trace-headers.ts';
 import { taskView } from './views.ts';
@@ -34,11 +36,15 @@ export interface Submitter {
   readonly signal: Interruption;
 }
 
-export async function submitOne(submitter: Submitter, body: TaskRequest, turn: () => Promise<void>): Promise<RouteAnswer> {
+export async function submitOne(
+  submitter: Submitter,
+  body: TaskRequest,
+  turn: () => Promise<void>,
+): Promise<AnswerTo<{ 200: typeof taskChangeAnswer; 201: typeof taskChangeAnswer }>> {
   const { node, key } = submitter;
   const command = withContext(submitter, submissionFor(node, body, key));
   const { index, value } = resultOf(await submitCall(submitter, body.id, { command, idempotencyKey: key }));
-  const { task: id, state, created } = value.kind === 'task' ? value : { task: command.task, state: 'pending', created: true };
+  const { task: id, state, created } = value.kind === 'task' ? value : { task: command.task, state: 'pending' as const, created: true };
   const headers = { ...indexHeader(index), ...fillHeader(node, [id]) };
   if (created) return { status: 201, headers: { ...headers, location: encodeURI(`/v1/tasks/${id}`) }, body: { id, state, index } };
   // One entry may have thousands of small repeats, and each answer has the task's result.
@@ -54,7 +60,7 @@ export async function submitOne(submitter: Submitter, body: TaskRequest, turn: (
  * error in its place. The whole request fails only if this node saw none of the tasks in the log, or the cluster had no
  * room for any: a client that repeats it must not duplicate tasks.
  */
-export async function submitMany(submitter: Submitter, bodies: readonly TaskRequest[]): Promise<RouteAnswer> {
+export async function submitMany(submitter: Submitter, bodies: readonly TaskRequest[]): Promise<Ok<typeof submittedAnswer>> {
   const { node, key } = submitter;
   const keyOf = (i: number): string | undefined => (key === undefined ? undefined : `${key}/${i}`);
   const inBatch = batchNamer(submitter);
@@ -82,11 +88,11 @@ export async function submitMany(submitter: Submitter, bodies: readonly TaskRequ
   if (worst !== undefined && refused.length === results.length) throw new QuorateError(worst);
   const { tasks } = node.state();
   const items = commands.map(({ task: id }, i) => {
-    const result = results[i];
-    if (result?.ok !== true) return { id, code: result?.failure.code, detail: result?.failure.detail };
+    const result = defined(results[i], "a task's result");
+    if (!result.ok) return { id, code: result.failure.code, detail: result.failure.detail };
     const { value, index } = result;
     const isNew = value.kind === 'task' ? value.created : tasks.get(id)?.createdIndex === index;
-    const created = isNew ? undefined : false;
+    const created = isNew ? undefined : (false as const);
     return value.kind === 'task'
       ? { id: value.task, state: value.state, index, created }
       : { id, state: (tasks.get(id) ?? tasks.purged(id))?.state ?? 'pending', index, created };

@@ -1,3 +1,5 @@
+import type { taskAnswer } from '../contract/answers/tasks.ts';
+import type { View } from '../contract/view.ts';
 import type { NodeService, TokenBounds } from '../node/service.ts';
 import { awaitedBy } from '../tasks/gates/after.ts';
 import { agentReasonOf, reasonsOf } from '../tasks/gates/explain.ts';
@@ -16,13 +18,15 @@ const maxBlocked = 1000;
 const maxBehind = 1000;
 
 /** A task with the progress that its agent has reported. */
-export function liveTaskView(node: TaskReader, task: Task): Record<string, unknown> {
+export function liveTaskView(node: TaskReader, task: Task): View<typeof taskAnswer> {
   const { progress, note } = node.progressOf(task.id) ?? {};
-  return Object.assign(taskView(node, task), instructionsView(instructionsOf(node.state(), task)), { progress, note });
+  return Object.assign(taskView(node, task), instructionsView(instructionsOf(node.state(), task)), { progress, note } satisfies Partial<
+    View<typeof taskAnswer>
+  >);
 }
 
 /** A task with all that would take too long for a list. */
-function wholeTaskView(node: TaskReader, task: Task): Record<string, unknown> {
+function wholeTaskView(node: TaskReader, task: Task): View<typeof taskAnswer> {
   const [state, ts] = [node.state(), node.logTs()];
   const failed = awaitedBy(state, task).flatMap((before) => (isFailure(before.state) ? before.id : []));
   const blocks: string[] = [];
@@ -32,11 +36,11 @@ function wholeTaskView(node: TaskReader, task: Task): Record<string, unknown> {
     blocks: blocks.length === 0 ? undefined : blocks,
     failedBefore: failed.length === 0 ? undefined : failed,
     behind: task.state === 'pending' && task.notBeforeTs <= ts ? state.tasks.pending.countBefore(task, maxBehind) : undefined,
-  });
+  } satisfies Partial<View<typeof taskAnswer>>);
 }
 
 /** One task from the state or the history, for HTTP and the stream alike. @throws QuorateError `unknown_task` */
-export async function taskRecord(node: TaskReader, id: string, bounds: TokenBounds): Promise<Record<string, unknown>> {
+export async function taskRecord(node: TaskReader, id: string, bounds: TokenBounds): Promise<View<typeof taskAnswer>> {
   const { task, isArchived, gaps } = await findTask(node, id, bounds);
   if (!isArchived) return wholeTaskView(node, task);
   const spent = await archivedUsage(node, task, bounds);

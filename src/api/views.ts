@@ -1,6 +1,11 @@
+import type { agentAnswer } from '../contract/answers/agents.ts';
+import type { claimedAnswer } from '../contract/answers/claims.ts';
+import type { taskAnswer } from '../contract/answers/tasks.ts';
+import type { View } from '../contract/view.ts';
 import { taskId } from '../core/ids.ts';
 import { hasInstructions, type Instructions } from '../core/instructions.ts';
 import { weightOfJson } from '../core/json-text.ts';
+import { isObject } from '../core/object-of.ts';
 import { repositoryAmong } from '../core/source.ts';
 import { stepsCapability, withoutBuiltIn } from '../core/steps.ts';
 import { byText } from '../core/text-order.ts';
@@ -21,19 +26,27 @@ import { shownJson } from './text.ts';
 
 export type Viewer = Pick<NodeService, 'state' | 'logTs'>;
 
-export const dateOf = (ts: number | undefined): string | undefined => (ts === undefined ? undefined : new Date(ts).toISOString());
+export function dateOf(ts: number): string;
+export function dateOf(ts: number | undefined): string | undefined;
+export function dateOf(ts: number | undefined): string | undefined {
+  return ts === undefined ? undefined : new Date(ts).toISOString();
+}
 
 export const amountsView = (amounts: Amounts): Record<string, number> =>
   Object.fromEntries([...amounts].map(([unit, amount]) => [unit, amount / 1e6]));
 
-export const instructionsView = (given: Instructions | undefined) =>
-  hasInstructions(given) ? { prompt: given?.prompt, answerSchema: given?.answerSchema && shownJson(given.answerSchema) } : undefined;
+export function instructionsView(given: Instructions | undefined): Pick<View<typeof taskAnswer>, keyof Instructions> | undefined {
+  if (!hasInstructions(given)) return undefined;
+  // The state accepts only an object.
+  const schema = given?.answerSchema && shownJson(given.answerSchema);
+  return { prompt: given?.prompt, answerSchema: isObject(schema) ? schema : undefined };
+}
 
 /** The options that an answer shows as the state has them. */
 const plainOptions = clientOptions.filter((name) => name !== 'prompt' && name !== 'answerSchema');
 
 /** A task in the form that the HTTP contract defines; absent fields are omitted. */
-export function taskView(node: Viewer, task: Task): Record<string, unknown> {
+export function taskView(node: Viewer, task: Task): View<typeof taskAnswer> {
   const { id, type, state, attempt, fence, agent, error, requires, swarm } = task;
   const { priority, maxAttempts, leaseMs, backoff, createdIndex, checkpoint, history } = task;
   const { approval, usage, asked } = task.extras ?? {};
@@ -89,17 +102,22 @@ export function taskView(node: Viewer, task: Task): Record<string, unknown> {
   };
 }
 
-function answersView(race: Task): readonly object[] | undefined {
+function answersView(race: Task): View<typeof taskAnswer>['answers'] {
   return race.extras?.runners?.map((runner, at) => {
     const { agent, result, error = 'the cluster had no room for its outcome' } = logbookOf(race).ends.find(({ id }) => id === runner) ?? {};
-    return { runner, capability: race.extras?.race?.[at], agent, ...(result === undefined ? { error } : { result: shownJson(result) }) };
+    return {
+      runner,
+      capability: race.extras?.race?.[at] ?? '',
+      agent,
+      ...(result === undefined ? { error } : { result: shownJson(result) }),
+    };
   });
 }
 
 /** A task as its agent gets it. */
-export const handedView = ({ payload, after, ...task }: HandedTask): Record<string, unknown> => ({
+export const handedView = ({ payload, after, prompt, answerSchema, ...task }: HandedTask): View<typeof claimedAnswer> => ({
   ...task,
-  ...instructionsView(task),
+  ...instructionsView({ prompt, answerSchema }),
   payload: shownJson(payload),
   after: after?.map(({ result, ...before }) => ({
     ...before,
@@ -108,7 +126,7 @@ export const handedView = ({ payload, after, ...task }: HandedTask): Record<stri
   })),
 });
 
-function breakerView(state: ClusterState, agent: AgentView['agent'], ts: number): Record<string, unknown> | undefined {
+function breakerView(state: ClusterState, agent: AgentView['agent'], ts: number): View<typeof agentAnswer>['breaker'] {
   if (agent.breaker === undefined) return undefined;
   const { failures, trialTs, lastTask } = agent.breaker;
   if (trialTs === undefined) return { state: 'closed', failures };
@@ -124,7 +142,7 @@ function breakerView(state: ClusterState, agent: AgentView['agent'], ts: number)
 export function agentView(
   node: Viewer,
   { agent, status, lastSeenMs, heardBy, values, report, reportedMs, evidence }: AgentView,
-): Record<string, unknown> {
+): View<typeof agentAnswer> {
   const { id, generation, capabilities, swarms, load, role, group, concurrency, weight, labels, ttlMs } = agent;
   const rest = restAt(node.state(), agent, node.logTs());
   return {
@@ -160,7 +178,7 @@ export function agentView(
   };
 }
 
-function evidenceView({ noticedBy, measure, silenceMs, boundMs, patience, ageMs }: EvidenceView): Record<string, unknown> {
+function evidenceView({ noticedBy, measure, silenceMs, boundMs, patience, ageMs }: EvidenceView): View<typeof agentAnswer>['evidence'] {
   return {
     noticedBy: noticedBy ?? null,
     measure,

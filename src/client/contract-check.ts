@@ -3,10 +3,11 @@ import type { batchAnswer, changedRowsAnswer, rowAnswer } from '../contract/answ
 import type { claimedAnswer } from '../contract/answers/claims.ts';
 import type { groupAnswer } from '../contract/answers/groups.ts';
 import type { keyAnswer } from '../contract/answers/keys.ts';
+import type { brokenLockAnswer, lockAnswer } from '../contract/answers/locks.ts';
 import type { mailboxAnswer } from '../contract/answers/messages.ts';
 import type { queueStatsAnswer } from '../contract/answers/queue-stats.ts';
 import type { queueAnswer } from '../contract/answers/queues.ts';
-import type { reservedAnswer } from '../contract/answers/reservations.ts';
+import type { reservationAnswer, reservedAnswer } from '../contract/answers/reservations.ts';
 import type { routesAnswer } from '../contract/answers/routes.ts';
 import type { scheduleAnswer } from '../contract/answers/schedules.ts';
 import type { lifeAnswer, sessionAnswer } from '../contract/answers/sessions.ts';
@@ -14,6 +15,7 @@ import type { statusAnswer } from '../contract/answers/status.ts';
 import type { stepsAnswer } from '../contract/answers/steps.ts';
 import type { outputAnswer } from '../contract/answers/task-output.ts';
 import type { taskAnswer, taskChangeAnswer, taskHeartbeatAnswer } from '../contract/answers/tasks.ts';
+import type { statsAnswer } from '../contract/history-stats.ts';
 import type { taskHistoryAnswer } from '../contract/history.ts';
 import type { agentBody, heartbeatBody } from '../contract/requests/agents.ts';
 import type { checkpointBody } from '../contract/requests/groups.ts';
@@ -25,12 +27,13 @@ import type { scheduleBody } from '../contract/requests/schedules.ts';
 import type { taskBody, tasksQuery } from '../contract/requests/tasks.ts';
 import type { BatchRecord, ChangedRows, RowRecord } from './calls/batches.ts';
 import type { GroupRecord } from './calls/groups.ts';
-import type { TaskPast } from './calls/history.ts';
+import type { EndRecord, HistoryStatsRecord, TaskPast } from './calls/history.ts';
 import type { Lifetime } from './calls/keys.ts';
-import type { MailboxRecord, NewMessage } from './calls/messages.ts';
+import type { BrokenLockRecord, LockHolderRecord, LockRecord, LockWaiterRecord } from './calls/locks.ts';
+import type { MailboxRecord, MessageRecord, NewMessage } from './calls/messages.ts';
 import type { QueueStatsRecord } from './calls/queue-stats.ts';
 import type { QueueRecord } from './calls/queues.ts';
-import type { ReservationAnswer, ReservationRequest } from './calls/reservations.ts';
+import type { ReservationAnswer, ReservationRecord, ReservationRequest } from './calls/reservations.ts';
 import type { RouteRule, RouteTable } from './calls/routes.ts';
 import type { ScheduleRecord, ScheduleSettings } from './calls/schedules.ts';
 import type { SessionRecord } from './calls/sessions.ts';
@@ -116,6 +119,8 @@ export type CheckedAnswers = [
   Agree<Drift<Answer<typeof rowAnswer>, RowRecord>, '.change'>,
   Agree<Drift<Answer<typeof changedRowsAnswer>, ChangedRows>, '.cursor' | '.withStep'>,
   Agree<Drift<Answer<typeof taskHistoryAnswer>, TaskPast>, `.ends${Drift<Answer<typeof taskAnswer>, TaskRecord>}`>,
+  Agree<Drift<Answer<typeof taskHistoryAnswer>['ends'][number], EndRecord>, Drift<Answer<typeof taskAnswer>, TaskRecord>>,
+  Agree<Drift<Answer<typeof statsAnswer>, HistoryStatsRecord>, '.buckets' | '.cursor' | '.missingCells'>,
   Agree<Drift<Answer<typeof keyAnswer>, KeyRecord>>,
   Agree<Drift<Answer<typeof sessionAnswer>, SessionRecord>>,
   Agree<Drift<Answer<typeof lifeAnswer>, Lifetime>, '.id'>,
@@ -129,7 +134,13 @@ export type CheckedAnswers = [
     `.task.${Exclude<keyof Answer<typeof taskAnswer>, keyof ScheduleRecord['task']>}`
   >,
   Agree<Drift<Answer<typeof mailboxAnswer>, MailboxRecord>>,
+  Agree<Drift<Answer<typeof mailboxAnswer>['items'][number], MessageRecord>>,
   Agree<Drift<Answer<typeof reservedAnswer>, ReservationAnswer>>,
+  Agree<Drift<Answer<typeof reservationAnswer>, ReservationRecord>>,
+  Agree<Drift<Answer<typeof lockAnswer>, LockRecord>>,
+  Agree<Drift<Answer<typeof lockAnswer>['holders'][number], LockHolderRecord>>,
+  Agree<Drift<Answer<typeof lockAnswer>['waiters'][number], LockWaiterRecord>>,
+  Agree<Drift<Answer<typeof brokenLockAnswer>, BrokenLockRecord>>,
 ];
 
 /** The known differences are fields that travel in the path, or that the client doesn't offer in this argument. */

@@ -38,9 +38,13 @@ export class RpcError extends Error {
   readonly code: number;
   readonly data: unknown;
   /** Its status over HTTP. */
-  readonly status: number;
+  readonly status: 200 | 400 | 404;
 
-  constructor(code: number, message: string, { data, status = 200 }: { readonly data?: unknown; readonly status?: number } = {}) {
+  constructor(
+    code: number,
+    message: string,
+    { data, status = 200 }: { readonly data?: unknown; readonly status?: RpcError['status'] } = {},
+  ) {
     super(message);
     this.code = code;
     this.data = data;
@@ -78,7 +82,7 @@ const envelopeSchema = z.object({
   }),
 });
 
-function parsed<T>(schema: z.ZodType<T>, value: unknown, code: number = rpcCodes.params, status = 200): T {
+function parsed<T>(schema: z.ZodType<T>, value: unknown, code: number = rpcCodes.params, status: RpcError['status'] = 200): T {
   const { data, error } = schema.safeParse(value, firstFlawOnly);
   if (error !== undefined) throw new RpcError(code, flawOf(error), { status });
   return data;
@@ -104,7 +108,10 @@ export const unknownRevision = (requested: string): RpcError =>
   });
 
 /** The response to a request that has failed. Rethrows what is a bug. */
-export function rpcFailure(id: RpcMessage['id'], error: unknown): { readonly status: number; readonly body: McpResult } {
+export function rpcFailure(
+  id: RpcMessage['id'],
+  error: unknown,
+): { readonly status: RpcError['status']; readonly body: McpResult & { readonly jsonrpc: '2.0' } } {
   const refused = error instanceof QuorateError ? new RpcError(rpcCodes.internal, error.message, { data: { code: error.code } }) : error;
   if (!(refused instanceof RpcError)) throw error;
   const { status, code, message, data } = refused;

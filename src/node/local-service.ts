@@ -45,6 +45,7 @@ import type {
   AgentView,
   AnsweredRequest,
   Health,
+  AgentCommand,
   BeatAnswer,
   BeatOptions,
   CallListener,
@@ -365,14 +366,14 @@ export class LocalService implements NodeService {
       options,
       false,
     );
-    const cancelled = reply.cancelled.map((taskId) => ({ type: 'cancel', taskId }));
+    const cancelled = reply.cancelled.map((taskId) => ({ type: 'cancel', taskId }) as const);
     // Messages wait under the name, which an agent of other swarms may have had before, or may have by now.
     const known = this.#replica.state.registry.get(agent);
     const waiting = known?.generation === generation ? this.#parts.broadcasts.take(agent, options.hasRoom) : [];
-    const messages = waiting.flatMap((each): readonly object[] => {
+    const messages = waiting.flatMap((each): readonly AgentCommand[] => {
       const group = groupAt(each.swarm);
       if (group === undefined) return known?.swarms.includes(each.swarm) === true ? [each] : [];
-      return group === known?.group && isObject(each.message) ? [{ ...each.message, type: 'state', group }] : [];
+      return group === known?.group ? stateCommandsOf(group, each.message) : [];
     });
     const { checkpoint } = this.state().seats.get(known?.group ?? '') ?? {};
     const isDraining = reply.drainMs !== undefined || (known?.generation === generation && known.state === 'draining');
@@ -591,4 +592,10 @@ export class LocalService implements NodeService {
     };
     await this.#waits.until(`key ${key}`, isNewer, waitMs, signal, as);
   }
+}
+
+/** The command that passes a seat's state on to a standby; none if the message is no such state. */
+function stateCommandsOf(group: string, message: unknown): readonly AgentCommand[] {
+  const { fence, seq, data } = isObject(message) ? message : {};
+  return typeof fence === 'number' && typeof seq === 'number' ? [{ type: 'state', group, fence, seq, data }] : [];
 }

@@ -1,3 +1,5 @@
+import type { heartbeatAnswer } from '../contract/answers/agents.ts';
+import type { View } from '../contract/view.ts';
 import type { AgentValues, ValueChanges } from '../core/agent-values.ts';
 import type { Cell } from '../core/cell.ts';
 import type { Answer } from '../core/errors.ts';
@@ -19,7 +21,7 @@ import type { HistoryStatus } from '../history/history.ts';
 import type { Genesis, CurrentMember } from './members/genesis.ts';
 import type { HandedTask, ClaimRequest } from '../replica/work/claims.ts';
 import type { AgentEvidence, EffectiveStatus } from '../replica/work/liveness.ts';
-import type { PartitionStatus } from './partition/partition-views.ts';
+import type { PartitionStatus, SplitView } from './partition/partition-views.ts';
 import type { PartitionState } from '../partition/partition-state.ts';
 import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
 import type { AuditResult } from '../replica/audit/state-audit.ts';
@@ -167,9 +169,11 @@ export interface BeatOptions extends RequestBounds {
   readonly hasRoom?: () => boolean;
 }
 
+export type AgentCommand = View<typeof heartbeatAnswer>['commands'][number];
+
 export interface BeatAnswer {
   readonly ttlMs: number;
-  readonly commands: readonly unknown[];
+  readonly commands: readonly AgentCommand[];
   readonly seat?: SeatView;
   /** Set while the agent is drained. After `withinMs` it must return what it still holds. */
   readonly drain?: { readonly withinMs: number | undefined };
@@ -384,7 +388,7 @@ export interface NodeService {
     /** This node's view of which nodes hear each other. */
     status(): PartitionStatus;
     /** Splits that this node has seen since its start, as JSON; the newest last, at most `limit`. */
-    history(limit?: number): readonly Record<string, unknown>[];
+    history(limit?: number): readonly SplitView[];
   };
   /** Prometheus text. */
   metrics(): Promise<string>;

@@ -108,7 +108,7 @@ describe('api: requests that wait at another cell', () => {
   it('do not tell an agent that it is unknown when there is no room for its claim', async () => {
     const codes = ['unknown_agent', 'overloaded', 'stale_generation'] as const;
     const at = (cell: number) => Promise.reject(new QuorateError(failure(codes[cell] ?? 'unknown_agent', '')));
-    const { way } = routingOf('POST', '/v1/agents/:id/claims');
+    const { way } = routingOf('findAgent');
 
     expect(await way?.({ own: { number: 0, of: 4 }, at } as never).catch(codeOf)).to.equal('overloaded');
   });

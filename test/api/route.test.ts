@@ -11,11 +11,12 @@ function refusal(schema: z.ZodType, body: unknown): string {
   const asked = route({
     method: 'POST',
     path: '/',
+    cell: 'own',
     needs: 'nothing',
     summary: '',
     query: noQuery,
     body: schema,
-    answers: {},
+    answers: { 200: z.object({}) },
     handle: () => ({ body: {} }),
   });
   const rest = {

@@ -9,10 +9,11 @@ describe('api: a node that has no part in votes', () => {
   const own = route({
     method: 'GET',
     path: '/v1/votes',
+    cell: 'own',
     needs: 'read',
     summary: '',
     query: noQuery,
-    answers: {},
+    answers: { 200: 'text/plain' },
     handle: () => ({ body: 'own' }),
   });
   const asked: string[] = [];

@@ -1,4 +1,6 @@
+import type { batchAnswer } from '../../contract/answers/batches.ts';
 import { causeOf, withoutColours } from '../../contract/cause.ts';
+import type { View } from '../../contract/view.ts';
 import { hashedPart } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
@@ -27,7 +29,7 @@ export function batchNamed(node: Viewer, id: string): StoredBatch {
   throw new QuorateError(failure('not_found', `there is no batch ${id}`));
 }
 
-export function batchView(node: Viewer, batch: StoredBatch) {
+export function batchView(node: Viewer, batch: StoredBatch): View<typeof batchAnswer> {
   const { id, type, queue, input, submitted, counts } = batch;
   const state = stateOfBatch(batch);
   return {
@@ -71,5 +73,5 @@ function commonestErrorOf(node: Viewer, batch: StoredBatch) {
     counts.set(cause, count);
     if (count >= most) [most, commonest] = [count, { task: id, error: task.error, cause }];
   }
-  return commonest && { ...commonest, error: shortError(withoutColours(commonest.error).replaceAll(/\s+/g, ' ').trim()) };
+  return commonest && { ...commonest, error: shortError(withoutColours(commonest.error).replaceAll(/\s+/g, ' ').trim()) ?? '' };
 }

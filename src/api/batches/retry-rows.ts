@@ -1,4 +1,6 @@
+import type { changedRowsAnswer } from '../../contract/answers/batches.ts';
 import type { RetryRowsRequest } from '../../contract/requests/batches.ts';
+import type { View } from '../../contract/view.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { taskArgument, taskId } from '../../core/ids.ts';
 import { baseStep } from '../../core/source.ts';
@@ -31,7 +33,12 @@ const hasStep = (task: Task, step: string | undefined): boolean => step !== unde
 const changedSince = ({ history }: Task, index: number): boolean => (history.at(-1)?.index ?? 0) > index;
 
 /** Retries the failed rows of one page. A repeat of the request leaves those alone that have failed again since. */
-export async function retryRows(node: NodeService, id: string, request: RetryRowsRequest, context: RouteContext): Promise<unknown> {
+export async function retryRows(
+  node: NodeService,
+  id: string,
+  request: RetryRowsRequest,
+  context: RouteContext,
+): Promise<View<typeof changedRowsAnswer>> {
   const [{ states, row, from }, { submit }] = [request, context];
   const index = await beginningOf(node, ['retry', id, request], context);
   const [batch, isChosen, { version }] = [batchNamed(node, id), rowTestFor(request), node.state()];

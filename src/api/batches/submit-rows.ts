@@ -1,5 +1,7 @@
+import type { submittedRowsAnswer } from '../../contract/answers/batches.ts';
 import type { RowsRequest } from '../../contract/requests/batches.ts';
 import { checkTemplate, columnsOfPayload } from '../../contract/template.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
@@ -39,7 +41,11 @@ export const unlessBlank = (texts: readonly string[] = []): readonly string[] | 
   texts.some((text) => text !== '') ? texts : undefined;
 
 /** Passes over the payloads that the batch has, and submits as many of the others as its queue has room for. */
-export async function submitRows(submitter: Submitter & { readonly node: NodeService }, id: string, body: RowsRequest): Promise<unknown> {
+export async function submitRows(
+  submitter: Submitter & { readonly node: NodeService },
+  id: string,
+  body: RowsRequest,
+): Promise<View<typeof submittedRowsAnswer>> {
   const { node, submit } = submitter;
   const { task, columns, total, budget, reuse } = body;
   checkBatchId(node, id);

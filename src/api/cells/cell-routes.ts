@@ -43,7 +43,7 @@ const statusMs = 1000;
 
 function routed(shared: CellRoute): Route {
   const { book, route: given } = shared;
-  const { home, way } = routingOf(given.method, given.path);
+  const { home, way } = routingOf(given.cell);
   const cellQuery = z.object({
     cell: z
       .string()
@@ -89,6 +89,7 @@ const ownRoutes = (node: NodeService, book: CellBook): Route[] => [
   route({
     method: 'GET',
     path: '/v1/cells',
+    cell: 'own',
     needs: 'token',
     summary: 'The cells of the cluster and their nodes, as this node knows them',
     query: noQuery,
@@ -100,6 +101,7 @@ const ownRoutes = (node: NodeService, book: CellBook): Route[] => [
     route({
       method: 'PUT',
       path: '/v1/tokens/:id',
+      cell: { all: 'write' },
       needs: 'admin',
       summary: 'Give a cell a token that it lacks, by its SHA-256',
       params: tokenParams,

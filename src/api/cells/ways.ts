@@ -4,6 +4,7 @@ import { votesBody } from '../../contract/requests/votes.ts';
 import { cellOf, cellOfKey, cellsFrom } from '../../core/cell.ts';
 import { failure, type FailureCode, QuorateError } from '../../core/errors.ts';
 import { upgradeKeys } from '../../core/permit.ts';
+import type { CellRule, HomeRule, WayRule } from '../cell-rule.ts';
 import { parsePart } from '../route.ts';
 import { type CellCall, isOutage, type Way } from './cell-call.ts';
 import { joinAgents, joinedBy, mergedBy, summedStats, summing, tasksInOrderOf, waiting } from './listings.ts';
@@ -11,8 +12,6 @@ import { creatingToken, erasing, submitting, toAllCells } from './writes.ts';
 
 /** The cell that holds what a request names; undefined if the request is for any cell. */
 export type Home = (call: CellCall) => number | undefined;
-
-const byName: Home = ({ name, own }) => cellOf(name, own.of);
 
 /** The cell of a text in the body. An invalid body is refused where it arrives. */
 const byBody =
@@ -30,28 +29,21 @@ const a2aName = z
   })
   .transform(({ params: { id, message } }) => message?.taskId || message?.messageId || (id ?? undefined));
 
-/** Routes whose requests have one cell, which `?cell=` can't overrule. The first pattern that fits counts. */
-const homes: readonly (readonly [RegExp, Home])[] = [
-  [/ \/v1\/kv\/\*$/, ({ name, own }) => (name.startsWith(upgradeKeys) ? undefined : cellOf(name, own.of))],
-  [/ \/v1\/sessions\/[:*]/, ({ name, own }) => cellOfKey(`sessions/${name}`, own)],
-  [/ \/v1\/(tasks|batches|groups|schedules|locks)\/:/, byName],
-  [/ \/v1\/history\/tasks\/:/, byName],
-  [/^POST \/v1\/txn$/, ({ body, own }) => cellOfKey(firstChange.safeParse(body).data?.changes[0].key ?? '', own)],
-  [/^POST \/v1\/touch$/, ({ body, own }) => cellOfKey(withKey.safeParse(body).data?.key ?? '', own)],
-  [/^PUT \/v1\/agents\/:id$/, byBody(z.object({ group: z.string() }).transform(({ group }) => group))],
-  [
-    /^POST \/v1\/landings/,
-    byBody(
-      z
-        .object({ batch: z.string().optional(), tasks: z.array(z.string()).optional() })
-        .transform(({ batch, tasks }) => batch ?? tasks?.[0] ?? ''),
-    ),
-  ],
-  [/ \/v1\/(secrets|seal-keys|reservations)/, () => 0],
-  [/^POST \/a2a$/, byBody(a2aName)],
-];
-
-const toFirst: Way = (call) => call.at(0);
+const homes: Readonly<Record<HomeRule, Home>> = {
+  byName: ({ name, own }) => cellOf(name, own.of),
+  byKey: ({ name, own }) => (name.startsWith(upgradeKeys) ? undefined : cellOf(name, own.of)),
+  bySession: ({ name, own }) => cellOfKey(`sessions/${name}`, own),
+  byKeyInBody: ({ body, own }) => cellOfKey(withKey.safeParse(body).data?.key ?? '', own),
+  byFirstKeyInBody: ({ body, own }) => cellOfKey(firstChange.safeParse(body).data?.changes[0].key ?? '', own),
+  byGroupInBody: byBody(z.object({ group: z.string() }).transform(({ group }) => group)),
+  byLandedWork: byBody(
+    z
+      .object({ batch: z.string().optional(), tasks: z.array(z.string()).optional() })
+      .transform(({ batch, tasks }) => batch ?? tasks?.[0] ?? ''),
+  ),
+  byA2aTask: byBody(a2aName),
+  onlyFirst: () => 0,
+};
 
 /**
  * Asks one cell after the other, until one knows the subject. `passes`: a cell that is down is passed over, and the
@@ -102,65 +94,36 @@ const listingKeys: Way = (call) =>
 const watchingOneCell: Way = ({ own }) => {
   throw new QuorateError(failure('invalid_argument', `each of the ${own.of} cells has a part of the keys; watch each with ?cell=`));
 };
-const queueCounts = ['waiting', 'running', 'tasks', 'spent', 'closed'];
 
-/** Routes that ask several cells, or choose one. With `?cell=` they are for that cell alone. */
-const ways = new Map<string, Way>([
-  ['GET /v1/kv', listingKeys],
-  ['GET /v1/watch', watchingOneCell],
-  ['GET /v1/sessions', mergedBy('id')],
-  ['GET /v1/locks', mergedBy('name')],
-  ['POST /v1/tasks', submitting],
-  ['GET /v1/tasks', tasksInOrderOf('createdAt')],
-  ['GET /v1/history', tasksInOrderOf('endedAt')],
-  ['GET /v1/history/stats', summedStats],
-  ['PUT /v1/history/settings', toAllCells()],
-  ['POST /v1/history/erase', erasing],
-  ['DELETE /v1/tasks', toAllCells('purged')],
-  ['GET /v1/waiting', waiting],
-  ['GET /v1/changes', waiting],
-  ['PUT /v1/notifier', toAllCells()],
-  ['DELETE /v1/notifier', toAllCells()],
-  ['GET /v1/agents', mergedBy('id', joinAgents)],
-  ['GET /v1/agents/:id', joinedBy(joinAgents)],
-  ['DELETE /v1/agents/:id', ofRegistrations],
-  ['POST /v1/agents/:id/drain', ofRegistrations],
-  ['POST /v1/agents/:id/values', ofRegistrations],
-  ['POST /v1/agents/:id/wake', toAllCells()],
-  ['POST /v1/agents/:id/heartbeat', ofAgent],
-  ['POST /v1/agents/:id/claims', ofAgent],
-  ['GET /v1/agents/:id/tasks', ofAgent],
-  ['GET /v1/agents/:id/messages', ofMailbox],
-  ['POST /v1/agents/:id/messages', ofMailbox],
-  ['POST /v1/agents/:id/messages/read', ofMailbox],
-  ['GET /v1/swarms', mergedBy('name', summing('agents', 'up'))],
-  ['POST /v1/swarms/:name/broadcast', toAllCells('delivered', 'reachable')],
-  ['POST /v1/swarms/:name/drain', toAllCells('agents')],
-  ['POST /v1/swarms/:name/messages', toAllCells('recipients')],
-  ['GET /v1/batches', mergedBy('position')],
-  ['GET /v1/groups', mergedBy('name')],
-  ['GET /v1/schedules', mergedBy('name')],
-  ['GET /v1/queues', mergedBy('name', summing(...queueCounts))],
-  ['GET /v1/queues/:name', joinedBy(summing(...queueCounts))],
-  ['PUT /v1/queues/:name', toAllCells(...queueCounts)],
-  ['DELETE /v1/queues/:name', toAllCells()],
-  ['GET /v1/routes', toFirst],
-  ['PUT /v1/routes', toAllCells()],
-  ['POST /v1/tokens', creatingToken],
-  ['POST /v1/tokens/revoke', toAllCells()],
-  ['PUT /v1/tokens/:id', toAllCells()],
-  ['DELETE /v1/tokens/:id', toAllCells()],
-  ['POST /v1/votes', openingVotes],
-  ['GET /v1/votes', toFirst],
-  ['GET /v1/votes/:id', ofVote],
+const ways: Readonly<Record<WayRule, Way>> = {
+  first: (call) => call.at(0),
+  findAgent: ofAgent,
+  findRegistrations: ofRegistrations,
+  findMailbox: ofMailbox,
+  findVote: ofVote,
   // Only the cell whose members have signed accepts a certificate.
-  ['POST /v1/decisions', seeking(['bad_certificate'], () => 0, { passes: true })],
-  ['GET /v1/decisions', toFirst],
-  ['GET /v1/epoch', toFirst],
-]);
+  findSigners: seeking(['bad_certificate'], () => 0, { passes: true }),
+  listKeys: listingKeys,
+  listAgents: mergedBy('id', joinAgents),
+  listTasksByCreation: tasksInOrderOf('createdAt'),
+  listTasksByEnd: tasksInOrderOf('endedAt'),
+  listWaiting: waiting,
+  joinAgent: joinedBy(joinAgents),
+  sumStats: summedStats,
+  watchOneCell: watchingOneCell,
+  submitTasks: submitting,
+  eraseHistory: erasing,
+  createToken: creatingToken,
+  openVotes: openingVotes,
+};
 
-/** The cells that serve each route. A route that is not listed is for the cell of the node that is asked. */
-export function routingOf(method: string, path: string): { readonly home: Home | undefined; readonly way: Way | undefined } {
-  const name = `${method} ${path}`;
-  return { home: homes.find(([pattern]) => pattern.test(name))?.[1], way: ways.get(name) };
+const isHomeRule = (rule: string): rule is HomeRule => rule in homes;
+
+/** The code of a route's rule. Without a home and a way, the route serves the cell of the node that is asked. */
+export function routingOf(rule: CellRule): { readonly home?: Home; readonly way?: Way } {
+  if (rule === 'own') return {};
+  if (typeof rule === 'string') return isHomeRule(rule) ? { home: homes[rule] } : { way: ways[rule] };
+  const { sum = [] } = rule;
+  if (rule.all === 'list') return { way: mergedBy(rule.by, summing(...sum)) };
+  return { way: rule.all === 'read' ? joinedBy(summing(...sum)) : toAllCells(...sum) };
 }

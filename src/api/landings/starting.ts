@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { hasEndedUnconfirmed } from '../../contract/landing-end.ts';
-import type { LandingItem, LandingOrder, LandingRequest } from '../../contract/landing.ts';
+import type { LandingItem, LandingOrder, LandingRequest, startedLandingAnswer } from '../../contract/landing.ts';
 import { familyOf, idInFamily, isSamePlace, mayBeSame } from '../../contract/repository.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
+import type { View } from '../../contract/view.ts';
 import { defined } from '../../core/assert.ts';
 import { drawnId } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
@@ -43,7 +44,11 @@ const maxAttempts = 10;
 const confirmationMs = 10_000;
 
 /** Submits the landing of the approved changes, unless the same is under way. */
-export async function startLanding(node: NodeService, { batch, tasks, ...terms }: LandingRequest, context: RouteContext): Promise<object> {
+export async function startLanding(
+  node: NodeService,
+  { batch, tasks, ...terms }: LandingRequest,
+  context: RouteContext,
+): Promise<View<typeof startedLandingAnswer>> {
   const { version } = node.state();
   if (version < versionWith.landings) throw new QuorateError(upgradeNeeded('a landing', versionWith.landings, version));
   const chosen = new Map<string, Chosen>();

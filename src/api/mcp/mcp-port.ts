@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
+import type { mcpAnswer, mcpAnswers } from '../../contract/answers/mcp.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { Room } from '../../intake/room.ts';
@@ -16,7 +18,9 @@ import type { NodeService } from '../../node/service.ts';
 import type { Access } from '../callers.ts';
 import { sourceOf } from '../port/source.ts';
 import { OwnRoutes } from './own-routes.ts';
-import type { Route, RouteAnswer, RouteContext } from '../route.ts';
+import { alreadySent, type AnswerTo, type Route, type RouteContext } from '../route.ts';
+
+type McpAnswer = AnswerTo<typeof mcpAnswers> | typeof alreadySent;
 
 /** Limit of open requests. One token, or one address without tokens, may have half. */
 const maxOpen = 4096;
@@ -46,7 +50,7 @@ export class McpPort {
     this.#identity = byHandles(node);
   }
 
-  async answer(body: unknown, tools: string | undefined, request: RouteContext): Promise<RouteAnswer> {
+  async answer(body: unknown, tools: string | undefined, request: RouteContext): Promise<McpAnswer> {
     const node = this.#node;
     const door: McpDoor = {
       cluster: this.#routes.clusterFor(request),
@@ -115,7 +119,7 @@ class McpResponse {
     this.#abort.abort();
   }
 
-  end(status: number, body: McpResult): RouteAnswer {
+  end(status: RpcError['status'], body: View<typeof mcpAnswer>): McpAnswer {
     const onSent = (): void => {
       if (!this.#isCancelled) for (const callback of this.#afterwards) callback();
     };
@@ -123,7 +127,7 @@ class McpResponse {
     if (stream === undefined) return { status, body, onEnded: (sent) => (sent === 'all' ? onSent() : undefined) };
     const text = eventOf(body);
     if (!stream.destroyed && this.#request.reserve(Buffer.byteLength(text))) stream.end(text, onSent);
-    return { body: undefined };
+    return alreadySent;
   }
 
   /** Breaks a stream that has no response, so that its client doesn't wait for one. */

@@ -1,9 +1,13 @@
+import type { flowAnswer } from '../../contract/answers/trees.ts';
+import type { View } from '../../contract/view.ts';
 import type { TaskId } from '../../core/ids.ts';
 import { attemptIn, type PastAttempt, successorsGroup } from '../../tasks/history-records.ts';
 import type { TaskTable } from '../../tasks/task-table.ts';
 import { byCreation, isTerminal, type Task } from '../../tasks/task.ts';
 import { dateOf } from '../views.ts';
 import type { TaskRecords } from './task-records.ts';
+
+type FlowAttempt = View<typeof flowAnswer>['tasks'][number]['attempts'][number];
 
 /** As many as one request may submit. */
 export const maxFlowTasks = 1000;
@@ -73,8 +77,8 @@ export class FlowSearch {
 type Begun = Pick<PastAttempt, 'attempt' | 'fence' | 'agent' | 'startedTs'> & { readonly reason: string | undefined };
 
 /** The last attempts of a task, the oldest first. Most tasks have had one, for which the history needn't be read. */
-export async function attemptsView(task: Task, records: TaskRecords): Promise<readonly object[]> {
-  const views = new Map<number, object>();
+export async function attemptsView(task: Task, records: TaskRecords): Promise<readonly FlowAttempt[]> {
+  const views = new Map<number, FlowAttempt>();
   const add = ({ attempt, fence, agent, startedTs, reason }: Begun, endedTs: number | undefined): void =>
     void views.set(fence, { attempt, fence, agent, startedAt: dateOf(startedTs), endedAt: dateOf(endedTs), reason });
   const { attempt, fence, agent, assignedTs: startedTs, state } = task;

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { cardAnswer, rpcAnswer, rpcId } from '../../contract/answers/a2a.ts';
 import { noQuery } from '../../contract/requests/general.ts';
 import { type FailureCode, QuorateError } from '../../core/errors.ts';
 import { objectOf } from '../../core/object-of.ts';
@@ -9,15 +10,7 @@ import { A2aError } from '../a2a/rpc-error.ts';
 import { schemeOf } from '../port/access.ts';
 import { route, type Route } from '../route.ts';
 
-const rpcId = z.union([z.string().max(256), z.number()]);
 const rpcRequest = z.object({ jsonrpc: z.literal('2.0'), id: rpcId, method: z.string().max(256), params: z.unknown().optional() });
-const rpcAnswer = z.object({
-  jsonrpc: z.literal('2.0'),
-  id: rpcId.nullable(),
-  result: z.unknown().optional(),
-  error: z.looseObject({ code: z.int(), message: z.string() }).optional(),
-});
-const cardAnswer = z.looseObject({ name: z.string(), skills: z.array(z.looseObject({ id: z.string() })) });
 
 /** Failures that lie in the parameters. All others keep their HTTP status, so that clients know when to retry. */
 const ofParams: readonly FailureCode[] = ['invalid_argument', 'too_large', 'id_conflict', 'idempotency_conflict'];
@@ -27,6 +20,7 @@ export const a2aRoutes = (node: NodeService, asksTokens: boolean): Route[] => [
   route({
     method: 'GET',
     path: '/.well-known/agent-card.json',
+    cell: 'own',
     needs: 'nothing',
     summary: 'The A2A card of the cluster; its skills are the capabilities of the agents that are up',
     query: z.looseObject({}),
@@ -39,6 +33,7 @@ export const a2aRoutes = (node: NodeService, asksTokens: boolean): Route[] => [
   route({
     method: 'POST',
     path: '/a2a',
+    cell: 'byA2aTask',
     needs: 'token',
     summary: 'A2A 1.0 over JSON-RPC: SendMessage and CancelTask need the scope submit, GetTask and ListTasks need read',
     isWait: true,

@@ -38,7 +38,7 @@ import { knowRegistration } from '../callers.ts';
 import { removedNode } from '../problem.ts';
 import { requestDigest } from '../repeats/first-answers.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
-import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Sent, type Submit } from '../route.ts';
+import { indexHeader, jsonText, type Ok, resultOf, route, type Route, type Sent, type Submit } from '../route.ts';
 import { agentView, fitting, handedView } from '../views.ts';
 
 /** Members after which a page of swarms ends, because each is looked up. */
@@ -63,6 +63,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/agents',
+    cell: 'listAgents',
     needs: 'read',
     summary: 'Agents with all capabilities of `all`, at least one of `any` and none of `none`, ordered by id',
     query: agentsQuery,
@@ -79,6 +80,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/agents/:id',
+    cell: 'byGroupInBody',
     needs: 'work',
     summary: 'Register an agent, or register it again with the next generation',
     params: idParams,
@@ -106,6 +108,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/agents/:id',
+    cell: 'joinAgent',
     needs: 'read',
     summary: 'One agent',
     params: idParams,
@@ -122,6 +125,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/agents/:id',
+    cell: 'findRegistrations',
     needs: 'work',
     summary:
       'Deregister an agent; its running tasks are requeued if they have attempts left. With `generation`, only if it has not registered again since',
@@ -136,6 +140,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/agents/:id/drain',
+    cell: 'findRegistrations',
     needs: 'work',
     summary: 'Give the agent no new tasks; it may finish what it holds. With `generation`, only if it has not registered again since',
     params: idParams,
@@ -150,6 +155,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/agents/:id/wake',
+    cell: { all: 'write' },
     needs: 'work',
     summary: 'End the rest of the agent, and that of its whole account',
     params: idParams,
@@ -163,6 +169,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/agents/:id/heartbeat',
+    cell: 'findAgent',
     needs: 'work',
     // The agent would lose its tasks meanwhile.
     awaitsReplay: false,
@@ -180,6 +187,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/agents/:id/values',
+    cell: 'findRegistrations',
     needs: 'work',
     summary: 'Publish small values of the agent by gossip; needs no leader',
     params: idParams,
@@ -201,6 +209,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/agents/:id/claims',
+    cell: 'findAgent',
     needs: 'work',
     summary: 'Claim tasks; waits up to waitMs for them',
     isWait: true,
@@ -251,13 +260,13 @@ export const agentRoutes = (node: NodeService): Route[] => [
         throw error;
       });
       // As text, because the payloads take many times as much memory as objects.
-      const answerWith = (tasks: readonly HandedTask[]): RouteAnswer => ({
+      const answerWith = (tasks: readonly HandedTask[]): Ok<typeof claimAnswer> => ({
         onEnded,
         again,
-        body: JSON.stringify({ items: tasks.map(handedView) }),
+        body: jsonText({ items: tasks.map(handedView) }),
       });
       // Without this, a repeat would give the agent a task that it has finished, or that another one has.
-      const again = async (turnOfRepeat: () => Promise<void>): Promise<RouteAnswer | undefined> => {
+      const again = async (turnOfRepeat: () => Promise<void>): Promise<Ok<typeof claimAnswer> | undefined> => {
         // A node that is cut off or was frozen doesn't know what became of them.
         if (items.length > 0) await node.readPoint('linearizable');
         await turnOfRepeat();
@@ -276,6 +285,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/swarms',
+    cell: { all: 'list', by: 'name', sum: ['agents', 'up'] },
     needs: 'read',
     summary: 'Swarms, with the number of their agents and of those that are not down, ordered by name',
     query: swarmsQuery,
@@ -297,6 +307,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/swarms/:name/broadcast',
+    cell: { all: 'write', sum: ['delivered', 'reachable'] },
     needs: 'submit',
     summary: 'Send a message to all agents of a swarm, in the commands of their next heartbeat; best effort',
     params: swarmParams,
@@ -313,6 +324,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/swarms/:name/drain',
+    cell: { all: 'write', sum: ['agents'] },
     needs: 'work',
     summary: 'Drain all agents of a swarm',
     params: swarmParams,

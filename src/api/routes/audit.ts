@@ -11,6 +11,7 @@ export const auditRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/audit',
+    cell: 'own',
     needs: 'admin',
     summary: "A part of the log, with what members have signed of its hash chain; `after` is the last part's last index",
     query: auditQuery,

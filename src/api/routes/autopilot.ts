@@ -9,6 +9,7 @@ export const autopilotRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/autopilot',
+    cell: 'own',
     needs: 'read',
     summary: "Autopilot's settings, the exchange of a voter that it makes or would make, and why it doesn't",
     query: noQuery,
@@ -21,6 +22,7 @@ export const autopilotRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/autopilot',
+    cell: 'own',
     needs: 'admin',
     summary: 'Change the given settings of autopilot',
     query: noQuery,

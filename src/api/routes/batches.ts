@@ -27,6 +27,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/batches',
+    cell: { all: 'list', by: 'position' },
     needs: 'read',
     summary: 'Batches, the newest first',
     query: batchesQuery,
@@ -42,6 +43,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/batches/:id',
+    cell: 'byName',
     needs: 'read',
     summary: 'The progress and usage of a batch',
     params: batchParams,
@@ -55,6 +57,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/batches/:id/rows',
+    cell: 'byName',
     needs: 'submit',
     summary: 'Submit a list of payloads, part by part; sending it again from its beginning runs no row twice',
     params: newBatchParams,
@@ -71,6 +74,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/batches/:id/rows',
+    cell: 'byName',
     needs: 'read',
     summary: 'The rows of a batch in their order, from the state and the history',
     params: batchParams,
@@ -84,6 +88,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/batches/:id/retry',
+    cell: 'byName',
     needs: 'submit',
     summary: 'Retry the failed rows of a batch, page by page, also those that only the history has',
     params: batchParams,
@@ -95,6 +100,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/batches/:id/cancel',
+    cell: 'byName',
     needs: 'submit',
     summary: 'Cancel the unfinished rows of a batch, page by page; without a filter, also stop its submission',
     params: batchParams,
@@ -106,6 +112,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/batches/:id/budget',
+    cell: 'byName',
     needs: 'approve',
     summary: 'Set the limit for all rows of a batch together',
     params: batchParams,
@@ -128,6 +135,7 @@ const steeringRoute = (node: NodeService, change: 'pause' | 'resume', summary: s
   route({
     method: 'POST',
     path: `/v1/batches/:id/${change}`,
+    cell: 'byName',
     needs: 'submit',
     summary,
     params: batchParams,

@@ -13,6 +13,7 @@ export const changeRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tasks/:id/change',
+    cell: 'byName',
     needs: 'read',
     summary: 'The change with which a task of `agent run --worktree` has ended, with its verdict and reviews',
     params: taskParams,
@@ -26,6 +27,7 @@ export const changeRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/tasks/:id/reviews',
+    cell: 'byName',
     needs: 'approve',
     summary: 'Approve or reject a change, or ask for changes; a repeat has no effect. It also needs the scope read, and to ask, submit',
     params: taskParams,

@@ -9,6 +9,7 @@ export const chaosRoutes = (chaos: Chaos | undefined): Route[] => [
   route({
     method: 'POST',
     path: '/v1/chaos',
+    cell: 'own',
     needs: 'admin',
     awaitsReplay: true,
     summary: 'Put a fault on this node, which needs allow-chaos. It lasts while the response is open, and at most forMs',
@@ -37,6 +38,7 @@ export const chaosRoutes = (chaos: Chaos | undefined): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/chaos',
+    cell: 'own',
     needs: 'admin',
     summary: 'Take back all faults of this node',
     query: noQuery,

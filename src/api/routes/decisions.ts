@@ -2,6 +2,7 @@ import { badGuardsAnswer, decisionsAnswer, epochAnswer } from '../../contract/an
 import { indexAnswer } from '../../contract/answers/general.ts';
 import { decisionBody, decisionsQuery } from '../../contract/requests/decisions.ts';
 import { noQuery, readQuery, viewQuery } from '../../contract/requests/general.ts';
+import type { View } from '../../contract/view.ts';
 import type { NodeService } from '../../node/service.ts';
 import { indexHeader, route, type Route } from '../route.ts';
 import { checkedCertificate } from '../votes/checked-certificate.ts';
@@ -11,6 +12,7 @@ export const decisionRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/decisions',
+    cell: 'findSigners',
     needs: 'approve',
     summary: 'Execute a decision, once, with its certificate as proof; payload: the text that was voted on',
     query: noQuery,
@@ -25,6 +27,7 @@ export const decisionRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/decisions',
+    cell: 'first',
     needs: 'read',
     summary: 'Executed decisions, newest first',
     query: decisionsQuery,
@@ -46,6 +49,7 @@ export const decisionRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/decisions/bad-guards',
+    cell: 'own',
     needs: 'read',
     summary: 'Changes that leaders asked this node to acknowledge without the required certificate',
     query: viewQuery,
@@ -58,6 +62,7 @@ export const decisionRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/epoch',
+    cell: 'first',
     needs: 'read',
     summary: 'The voting members, with proof: each epoch is certified by the previous one',
     query: readQuery,
@@ -69,7 +74,7 @@ export const decisionRoutes = (node: NodeService): Route[] => [
   }),
 ];
 
-function epochView(node: NodeService): unknown {
+function epochView(node: NodeService): View<typeof epochAnswer> {
   const { current, isGuarded } = node.guard;
   return {
     format: 'quorate-epochs/1',

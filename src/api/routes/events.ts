@@ -41,6 +41,7 @@ export function eventRoutes(node: NodeService): Route[] {
     route({
       method: 'GET',
       path: '/v1/events',
+      cell: 'own',
       needs: 'read',
       summary: 'Server-sent events after a log index; their ids are log indices',
       isStream: true,

@@ -2,6 +2,7 @@ import { groupAnswer, groupsAnswer } from '../../contract/answers/groups.ts';
 import { broadcastAnswer } from '../../contract/answers/swarms.ts';
 import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { checkpointBody, deltaBody, groupParams, moveBody } from '../../contract/requests/groups.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId } from '../../core/ids.ts';
 import { byText } from '../../core/text-order.ts';
@@ -10,7 +11,7 @@ import type { Seat } from '../../registry/seats.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { indexOfFence } from '../../tasks/task.ts';
 import { removedNode } from '../problem.ts';
-import { indexHeader, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
+import { indexHeader, type Ok, resultOf, route, type Route } from '../route.ts';
 import { pageByName } from '../views.ts';
 
 /** Limit of the members of one group in an answer. */
@@ -21,6 +22,7 @@ export const groupRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/groups',
+    cell: { all: 'list', by: 'name' },
     needs: 'read',
     summary: 'Groups, ordered by name',
     query: pagesQuery,
@@ -34,6 +36,7 @@ export const groupRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/groups/:name',
+    cell: 'byName',
     needs: 'read',
     summary: 'The holder of the seat of a group, its fence and its members',
     params: groupParams,
@@ -47,6 +50,7 @@ export const groupRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/groups/:name/move',
+    cell: 'byName',
     needs: 'admin',
     summary: 'Give the seat to another member',
     params: groupParams,
@@ -59,6 +63,7 @@ export const groupRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/groups/:name/checkpoint',
+    cell: 'byName',
     needs: 'work',
     summary: 'Record where the state of the group is saved, as the holder of its seat; at most once a second',
     params: groupParams,
@@ -71,6 +76,7 @@ export const groupRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/groups/:name/state',
+    cell: 'byName',
     needs: 'work',
     summary: 'Send a change of the state to the other members, as the holder of the seat; best effort',
     params: groupParams,
@@ -95,12 +101,12 @@ function seatOf(node: NodeService, name: string): Seat {
   return seat;
 }
 
-const changed = (node: NodeService, name: string, result: CommandResult): RouteAnswer => ({
+const changed = (node: NodeService, name: string, result: CommandResult): Ok<typeof groupAnswer> => ({
   headers: indexHeader(resultOf(result).index),
   body: groupView(node, seatOf(node, name)),
 });
 
-function groupView(node: NodeService, { group, holder, generation, fence, checkpoint }: Seat): Record<string, unknown> {
+function groupView(node: NodeService, { group, holder, generation, fence, checkpoint }: Seat): View<typeof groupAnswer> {
   const members = [...node.state().registry.upIn(group)].slice(0, maxMembers).toSorted((a, b) => byText(a.id, b.id));
   return {
     name: group,

@@ -12,6 +12,7 @@ export const historyStatsRoute = (node: NodeService): Route =>
   route({
     method: 'GET',
     path: '/v1/history/stats',
+    cell: 'sumStats',
     needs: 'read',
     summary: 'Counts, times and usage of ended tasks, by group and over time, and the causes of their failures',
     query: statsQuery,

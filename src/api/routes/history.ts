@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import {
+  type endAnswer,
   endsAnswer,
   endsQuery,
   eraseBody,
@@ -11,6 +12,7 @@ import {
 } from '../../contract/history.ts';
 import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
+import type { View } from '../../contract/view.ts';
 import { taskId } from '../../core/ids.ts';
 import type { EndScan, EndVisitor, RecordVisitor } from '../../history/queries.ts';
 import { positionsIn } from '../../history/stretches.ts';
@@ -18,14 +20,17 @@ import type { NodeService, TokenBounds } from '../../node/service.ts';
 import { attemptIn, type HistoryRecord } from '../../tasks/history-records.ts';
 import { errorLength, needsLength, type Task } from '../../tasks/task.ts';
 import { absenceOfTask } from '../find-task.ts';
-import { attemptView, endView, gapsView } from '../history-views.ts';
+import { attemptView, endView, gapsView, wholeEndView } from '../history-views.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { dateOf, maxPageText, weightOfTask } from '../views.ts';
+
+type Past = View<typeof taskHistoryAnswer>;
 
 export const historyRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/history',
+    cell: 'listTasksByEnd',
     needs: 'read',
     summary: 'The ends of tasks, in the order of their times; a task that was retried has several',
     query: endsQuery,
@@ -38,6 +43,7 @@ export const historyRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/history/tasks/:id',
+    cell: 'byName',
     needs: 'read',
     summary: 'Every end, attempt and file of the tasks with this id',
     params: taskParams,
@@ -51,6 +57,7 @@ export const historyRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/history/settings',
+    cell: 'own',
     needs: 'read',
     summary: "The history's settings, and its status at this node",
     query: readQuery,
@@ -63,6 +70,7 @@ export const historyRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/history/settings',
+    cell: { all: 'write' },
     needs: 'admin',
     summary: 'Change the given settings of the history',
     query: noQuery,
@@ -76,6 +84,7 @@ export const historyRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/history/erase',
+    cell: 'eraseHistory',
     needs: 'admin',
     summary: 'Erase ended tasks from the state, the history and the disks; all of them or none',
     query: noQuery,
@@ -90,6 +99,7 @@ export const historyRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/history/file',
+    cell: 'own',
     needs: 'admin',
     summary: 'The history up to a snapshot, as a checksummed file',
     isStream: true,
@@ -110,8 +120,8 @@ const itemText = 1000;
 
 const weightOfEnd = (task: Task, full: boolean): number => itemText + (full ? weightOfTask(task) + errorLength(task) : needsLength(task));
 
-async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bounds: TokenBounds): Promise<unknown> {
-  const items: unknown[] = [];
+async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bounds: TokenBounds): Promise<View<typeof endsAnswer>> {
+  const items: View<typeof endAnswer>[] = [];
   let [weight, last] = [0, 0];
   const take: EndVisitor = (end, isRetried) => {
     weight += weightOfEnd(end.task, scan.full);
@@ -128,16 +138,18 @@ async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bound
 /** The last piece of a file stands for it. */
 const isListed = (record: HistoryRecord): boolean => record.kind !== 'output' && (record.kind !== 'file' || record.sha256 !== undefined);
 
-async function pastOf(node: NodeService, id: string, bounds: TokenBounds): Promise<unknown> {
-  const [ends, attempts, files]: [unknown[], unknown[], unknown[]] = [[], [], []];
+async function pastOf(node: NodeService, id: string, bounds: TokenBounds): Promise<Past> {
+  const ends: Past['ends'][number][] = [];
+  const attempts: Past['attempts'][number][] = [];
+  const files: Past['files'][number][] = [];
   const retriedEnds = new Set<number>();
   let weight = 0;
   const take: RecordVisitor = (record) => {
     const attempt = attemptIn(record);
     if (attempt !== undefined) attempts.unshift(attemptView(record, attempt));
     if (record.kind === 'retried') retriedEnds.add(record.endedTs);
-    else if (record.kind === 'end') ends.unshift(endView(node, record, retriedEnds.has(record.ts), true));
-    else if (record.kind === 'file') {
+    else if (record.kind === 'end') ends.unshift(wholeEndView(node, record, retriedEnds.has(record.ts)));
+    else if (record.kind === 'file' && record.sha256 !== undefined) {
       const { createdIndex, fence, name, offset, length, sha256, ts } = record;
       files.unshift({ createdIndex, fence, name, bytes: offset + length, sha256, attachedAt: dateOf(ts) });
     }
@@ -151,7 +163,7 @@ async function pastOf(node: NodeService, id: string, bounds: TokenBounds): Promi
   return { id, ends, attempts, files, isCut: cursor === undefined ? undefined : true, gaps: gapsView(gaps) };
 }
 
-async function settingsOf(node: NodeService, bounds: TokenBounds): Promise<unknown> {
+async function settingsOf(node: NodeService, bounds: TokenBounds): Promise<View<typeof historySettingsAnswer>> {
   const { covered, gaps, cutTs, ...rest } = await node.history.report(bounds);
   const { keepMs, floorTs, fromIndex, erasures } = node.state().history;
   const status = {

@@ -25,6 +25,7 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
   route({
     method: 'GET',
     path: '/v1/agents/:id/tasks',
+    cell: 'findAgent',
     needs: 'work',
     summary: `The registration of an agent, and a page of up to ${maxItems} tasks that it holds, as its claims returned them`,
     params: idParams,

@@ -49,6 +49,7 @@ export const invitationRoutes = (node: NodeService, tls: () => Tls | undefined):
   route({
     method: 'POST',
     path: '/v1/invitations',
+    cell: 'own',
     needs: 'admin',
     summary: 'Create the secret with which one machine may join',
     query: noQuery,
@@ -65,6 +66,7 @@ export const invitationRoutes = (node: NodeService, tls: () => Tls | undefined):
   route({
     method: 'POST',
     path: '/v1/invitations/accept',
+    cell: 'own',
     needs: 'nothing',
     summary: "Use up an invitation, and get a machine's token; a repeat with the same tokenSecret gets the same answer",
     query: noQuery,

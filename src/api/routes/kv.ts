@@ -14,6 +14,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/kv',
+    cell: 'listKeys',
     needs: 'read',
     summary: 'Keys that begin with a prefix, in order',
     query: keyListQuery,
@@ -31,6 +32,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/kv/*',
+    cell: 'byKey',
     needs: 'keys',
     summary: 'Write a key; ifVersion makes it conditional, 0 means only if absent; with ttlMs it expires',
     params: keyParams,
@@ -46,6 +48,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/kv/*',
+    cell: 'byKey',
     needs: 'read',
     summary: 'Read a key; with index, blocks until its version is greater, or for the time of wait (default 30s)',
     params: keyParams,
@@ -66,6 +69,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/touch',
+    cell: 'byKeyInBody',
     needs: 'keys',
     summary: 'Give a key its full time to live again, without a write; 404 if it has expired; ifVersion makes it conditional',
     query: noQuery,
@@ -80,6 +84,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/kv/*',
+    cell: 'byKey',
     needs: 'keys',
     summary: 'Delete a key',
     params: keyParams,
@@ -94,6 +99,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/txn',
+    cell: 'byFirstKeyInBody',
     needs: 'keys',
     summary: 'Write, delete and check several keys, all or none; index is the version of all written keys',
     query: noQuery,

@@ -40,6 +40,7 @@ export const landingRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/landings',
+    cell: 'byLandedWork',
     needs: 'approve',
     summary: 'Land approved changes on a branch; a repeat lands none twice. It also needs the scope read',
     query: noQuery,
@@ -54,6 +55,7 @@ export const landingRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/landings/prune',
+    cell: 'byLandedWork',
     needs: 'approve',
     summary: 'Have the workers remove the refs and worktrees of merged and rejected changes: of these, or of all',
     query: noQuery,
@@ -71,6 +73,7 @@ export const landingRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tasks/:id/landing',
+    cell: 'byName',
     needs: 'read',
     summary: 'Where each change of a landing stands',
     params: taskParams,
@@ -87,6 +90,7 @@ export const landingRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tasks/:id/change/fate',
+    cell: 'byName',
     needs: 'read',
     summary: 'Whether a change with all its revisions is merged or rejected, so that its refs may go',
     params: taskParams,
@@ -106,7 +110,7 @@ export const landingRoutes = (node: NodeService): Route[] => [
   ...holderRoutes(node),
 ];
 
-const ofHolder = { method: 'POST', needs: 'work', params: taskParams, query: noQuery } as const;
+const ofHolder = { method: 'POST', cell: 'byName', needs: 'work', params: taskParams, query: noQuery } as const;
 
 const holderRoutes = (node: NodeService): Route[] => [
   route({

@@ -19,6 +19,7 @@ export const layoutRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/layout',
+    cell: 'own',
     needs: 'read',
     summary: 'The layout of the voters, the members of each region, and what is left without it',
     query: readQuery,
@@ -31,6 +32,7 @@ export const layoutRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/layout',
+    cell: 'own',
     needs: 'admin',
     summary: 'Replace the layout; with `ifVersion`, only if that is still its version',
     query: noQuery,

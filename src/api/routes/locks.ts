@@ -4,6 +4,7 @@ import { answerParts } from '../../contract/answers/parts.ts';
 import { noQuery } from '../../contract/requests/general.ts';
 import { keyListQuery, keyQuery } from '../../contract/requests/keys.ts';
 import { endQuery, lockParams, ticketBody, ticketParams, turnQuery } from '../../contract/requests/locks.ts';
+import type { View } from '../../contract/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
@@ -11,7 +12,7 @@ import { lockBounds } from '../../state/bounds.ts';
 import { keptUntilTs, type Lock, type Ticket } from '../../state/locks.ts';
 import { upgradeNeeded } from '../../state/versions.ts';
 import { fenceOf } from '../../tasks/task.ts';
-import { indexHeader, resultOf, route, type Route, type RouteAnswer } from '../route.ts';
+import { indexHeader, type Ok, resultOf, route, type Route } from '../route.ts';
 import { dateOf, fitting } from '../views.ts';
 
 /** Locks, for clients that renew their tickets themselves (docs/guide/locks.md). */
@@ -19,6 +20,7 @@ export const lockRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/locks',
+    cell: { all: 'list', by: 'name' },
     needs: 'read',
     summary: 'Locks that are held and begin with a prefix, in order, with their holders and waiters',
     query: keyListQuery,
@@ -38,6 +40,7 @@ export const lockRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/locks/:name',
+    cell: 'byName',
     needs: 'read',
     summary: "A lock's holders and waiters; with index, blocks until its version has changed, or for the time of wait (default 30s)",
     params: lockParams,
@@ -59,6 +62,7 @@ export const lockRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/locks/:name/break',
+    cell: 'byName',
     needs: 'admin',
     summary: 'End the present holders of a lock; it passes on when they have stopped, or after graceMs even if they have not',
     params: lockParams,
@@ -66,21 +70,18 @@ export const lockRoutes = (node: NodeService): Route[] => [
     answers: { 200: brokenLockAnswer },
     handle: async ({ params: { name }, idempotencyKey, read, submit }) => {
       await read('linearizable');
-      const holders =
-        node
-          .state()
-          .locks.get(name)
-          ?.tickets.filter(({ fence }) => fence !== undefined) ?? [];
-      const upToFence = Math.max(0, ...holders.map(({ fence = 0 }) => fence));
+      const holders = node.state().locks.get(name)?.tickets.filter(isHolder) ?? [];
+      const upToFence = Math.max(0, ...holders.map(({ fence }) => fence));
       const { index } = resultOf(await submit({ op: 'BreakLock', lock: name, upToFence }, idempotencyKey));
       // A repeat has the index of the first request, and has not touched the holders since then.
-      const broken = holders.filter(({ fence = 0 }) => fence < fenceOf(index, 0)).map(ticketView);
+      const broken = holders.filter(({ fence }) => fence < fenceOf(index, 0)).map(holderView);
       return { headers: indexHeader(index), body: { index, name, broken, graceMs: lockBounds.graceMs } };
     },
   }),
   route({
     method: 'GET',
     path: '/v1/locks/:name/tickets/:ticket',
+    cell: 'byName',
     needs: 'work',
     summary: 'Wait for the end of a ticket, without renewing it; 404 as soon as it has ended',
     isWait: true,
@@ -95,6 +96,7 @@ export const lockRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/locks/:name/tickets/:ticket',
+    cell: 'byName',
     needs: 'work',
     summary: 'Take a lock or join its line, under a new random ticket; a repeat with the same ticket renews it',
     isWait: true,
@@ -111,6 +113,7 @@ export const lockRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/locks/:name/tickets/:ticket/renew',
+    cell: 'byName',
     needs: 'work',
     summary: 'Give a ticket its full time again, and wait for its turn; 404 if it has ended',
     isWait: true,
@@ -125,6 +128,7 @@ export const lockRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/locks/:name/tickets/:ticket',
+    cell: 'byName',
     needs: 'work',
     summary: 'Release a lock, or leave its line',
     params: ticketParams,
@@ -138,28 +142,38 @@ export const lockRoutes = (node: NodeService): Route[] => [
 ];
 
 /** The wait doesn't renew the ticket, because its client may be gone. So it leaves most of the ticket's time. */
-async function answerAtTurn(node: NodeService, renewed: Ticket, waitMs: number, signal: Interruption): Promise<RouteAnswer> {
+async function answerAtTurn(node: NodeService, renewed: Ticket, waitMs: number, signal: Interruption): Promise<Ok<typeof ticketAnswer>> {
   const { lock: name, id, ttlMs } = renewed;
   const ticket = renewed.fence === undefined ? await node.locks.waitForTurn(name, id, Math.min(waitMs, ttlMs / 4), signal) : renewed;
   return { body: { ...standingView(ticket), expiresInMs: ttlMs } };
 }
 
-const standingView = ({ lock, fence }: Ticket) => ({ name: lock, state: fence === undefined ? 'waiting' : 'holding', fence });
+const standingView = ({ lock, fence }: Ticket): View<typeof standingAnswer> => ({
+  name: lock,
+  state: fence === undefined ? 'waiting' : 'holding',
+  fence,
+});
 
 const lengthOf = ({ tickets }: Lock): number =>
   tickets.reduce((sum, { owner = '', value = '' }) => sum + 100 + owner.length + value.length, 0);
 
 /** A holder that has ended shows no value, so that no reader takes it for the leader. */
-function ticketView(ticket: Ticket): object {
-  const { owner, value, by, ttlMs, sinceTs, fence, holdMs, ended } = ticket;
-  const keptUntil = holdMs === undefined || fence === undefined || ended === 'broken' ? undefined : dateOf(keptUntilTs(ticket));
-  return { fence, owner, value: ended === undefined ? value : undefined, token: by, ttlMs, since: dateOf(sinceTs), ended, keptUntil };
+function waiterView({ owner, value, by, ttlMs, sinceTs, ended }: Ticket): View<typeof lockAnswer>['waiters'][number] {
+  return { owner, value: ended === undefined ? value : undefined, token: by, ttlMs, since: dateOf(sinceTs) };
 }
 
-const lockView = ({ name, version, slots, tickets }: Lock) => ({
+const isHolder = (ticket: Ticket): ticket is Ticket & { readonly fence: number } => ticket.fence !== undefined;
+
+function holderView(ticket: Ticket & { readonly fence: number }): View<typeof lockAnswer>['holders'][number] {
+  const { fence, holdMs, ended } = ticket;
+  const keptUntil = holdMs === undefined || ended === 'broken' ? undefined : dateOf(keptUntilTs(ticket));
+  return { fence, ...waiterView(ticket), ended, keptUntil };
+}
+
+const lockView = ({ name, version, slots, tickets }: Lock): View<typeof lockAnswer> => ({
   name,
   version,
   slots,
-  holders: tickets.slice(0, slots).map(ticketView),
-  waiters: tickets.slice(slots).map(ticketView),
+  holders: tickets.filter(isHolder).map(holderView),
+  waiters: tickets.slice(slots).map(waiterView),
 });

@@ -1,6 +1,7 @@
 import { machinesAnswer, machineTokenAnswer, revokedMachineAnswer } from '../../contract/answers/machines.ts';
 import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { machineBody, machineParams } from '../../contract/requests/machines.ts';
+import type { Listed } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { createClientToken } from '../../node/client-token.ts';
@@ -13,6 +14,7 @@ export const machineRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/machines',
+    cell: 'own',
     needs: 'read',
     summary: 'The machines that run a node or have joined with an invitation',
     query: readQuery,
@@ -27,6 +29,7 @@ export const machineRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/machines',
+    cell: 'own',
     needs: 'admin',
     summary: 'Give a machine a token with the scope admin',
     query: noQuery,
@@ -44,6 +47,7 @@ export const machineRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/machines/:name/tokens',
+    cell: 'own',
     needs: 'token',
     awaitsReplay: true,
     summary:
@@ -81,7 +85,7 @@ export const machineRoutes = (node: NodeService): Route[] => [
   }),
 ];
 
-function machineView(node: NodeService, name: string): object {
+function machineView(node: NodeService, name: string): Listed<typeof machinesAnswer> {
   const { tokens, registry } = node.state();
   const own = tokens.ofMachine(name);
   const member = node.status().members.find((each) => each.name === name);

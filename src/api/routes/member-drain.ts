@@ -12,6 +12,7 @@ export const memberDrainRoute = (node: NodeService, drain: NodeDrain, onDrained:
   route({
     method: 'POST',
     path: '/v1/members/:nodeId/drain',
+    cell: 'own',
     needs: 'operator',
     summary:
       "Send this node's clients to other nodes, and stop it; it remains a member. Requires the node's operator.token as bearer token",

@@ -24,7 +24,7 @@ import { hasAutoRole } from '../../placement/auto-roles.ts';
 import type { MemberChange } from '../../raft/configuration-change.ts';
 import { exchangeOf } from '../../replica/leader/changes.ts';
 import type { MemberRecord } from '../../state/members.ts';
-import { indexHeader, resultOf, route, type Route, type RouteAnswer, type Submit } from '../route.ts';
+import { indexHeader, type Ok, resultOf, route, type Route, type Submit } from '../route.ts';
 import { checkedCertificate } from '../votes/checked-certificate.ts';
 
 /**
@@ -34,6 +34,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   route({
     method: 'GET',
     path: '/v1/members',
+    cell: 'own',
     needs: 'read',
     summary: 'The members of the cluster',
     query: viewQuery,
@@ -46,6 +47,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   route({
     method: 'GET',
     path: '/v1/members/roster',
+    cell: 'own',
     needs: 'nothing',
     summary:
       'The members, signed by this node together with the nonce; for nodes that have missed a change, and clients that learn the voters',
@@ -56,6 +58,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   route({
     method: 'POST',
     path: '/v1/members',
+    cell: 'own',
     needs: 'admin',
     summary:
       'Add a node with its addresses, or change the role of a member; replaces: the member to replace; certificate: approves a change of voters, where one is required',
@@ -96,6 +99,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   route({
     method: 'POST',
     path: '/v1/members/tokens',
+    cell: 'own',
     needs: 'admin',
     summary: 'Create a token with which one node may join',
     query: noQuery,
@@ -111,6 +115,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   route({
     method: 'POST',
     path: '/v1/members/tokens/revoke',
+    cell: 'own',
     needs: 'admin',
     summary: 'Revoke all unused join tokens',
     query: noQuery,
@@ -123,6 +128,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   route({
     method: 'POST',
     path: '/v1/members/join',
+    cell: 'own',
     needs: 'nothing',
     summary:
       'Join with a token, whose key signs the request like that of the node: it becomes a learner and, unless it has another role, a voter once it is up to date',
@@ -152,12 +158,13 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
         if (!isMember(node, member.nodeId)) await change(node, { signal }, { type: 'add-learner', node: member.nodeId });
       }
       await node.readPoint('linearizable', { signal });
-      return { body: { genesis: node.genesis(), cells: node.cells?.records, ...node.roster(tokenKey) } };
+      return { body: { genesis: { ...node.genesis() }, cells: node.cells?.records, ...node.roster(tokenKey) } };
     },
   }),
   route({
     method: 'DELETE',
     path: '/v1/members/:nodeId',
+    cell: 'own',
     needs: 'admin',
     summary: 'Remove a member, by its id or name; force: also if a voter has yet to copy its history',
     params: memberParams,
@@ -176,6 +183,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   route({
     method: 'POST',
     path: '/v1/members/leave',
+    cell: 'own',
     needs: 'operator',
     summary:
       "Remove this node from the cluster and stop it. Requires the node's operator.token as bearer token; force: stop it even if it can't be removed",
@@ -201,6 +209,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   route({
     method: 'POST',
     path: '/v1/leader/transfer',
+    cell: 'own',
     needs: 'admin',
     summary: 'Transfer leadership to a voter, by its id or name; by default to the most up-to-date one',
     query: noQuery,
@@ -215,6 +224,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   route({
     method: 'GET',
     path: '/v1/upgrade',
+    cell: 'own',
     needs: 'read',
     summary: 'The state version that the cluster uses, and the newest that each member supports',
     query: noQuery,
@@ -224,6 +234,7 @@ export const memberRoutes = (node: NodeService, onLeft: () => void): Route[] => 
   route({
     method: 'POST',
     path: '/v1/upgrade',
+    cell: 'own',
     needs: 'admin',
     summary: 'Finish an upgrade: the cluster switches to the newest state version that all members support; without: names of dead members',
     query: noQuery,
@@ -241,6 +252,7 @@ const exchangeRoute = (node: NodeService): Route =>
   route({
     method: 'POST',
     path: '/v1/members/exchange',
+    cell: 'own',
     needs: 'admin',
     summary:
       'Exchange the voter `old` for the spare or learner `new` in one joint change, by their ids or names; role: what `old` becomes; certificate: approves the change, where one is required',
@@ -312,7 +324,7 @@ async function checkReplacement(node: NodeService, signal: Interruption, old: st
 }
 
 /** The members after the change, whichever node answers. */
-async function current(node: NodeService, signal: Interruption): Promise<RouteAnswer> {
+async function current(node: NodeService, signal: Interruption): Promise<Ok<typeof membersAnswer>> {
   await node.readPoint('linearizable', { signal });
   return { body: { items: node.status().members } };
 }

@@ -22,6 +22,7 @@ export const messageRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/agents/:id/messages',
+    cell: 'findMailbox',
     needs: 'work',
     summary: 'The unread messages of an agent, oldest first',
     params: idParams,
@@ -40,6 +41,7 @@ export const messageRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/agents/:id/messages/read',
+    cell: 'findMailbox',
     needs: 'work',
     summary: 'Mark the messages of an agent as read, up to a number. That removes them',
     params: idParams,
@@ -57,6 +59,7 @@ const sendRoute = (node: NodeService, kind: 'agent' | 'swarm'): Route =>
   route({
     method: 'POST',
     path: kind === 'agent' ? '/v1/agents/:id/messages' : '/v1/swarms/:name/messages',
+    cell: kind === 'agent' ? 'findMailbox' : { all: 'write', sum: ['recipients'] },
     needs: 'submit',
     summary: `Send a message to ${kind === 'agent' ? 'an agent' : 'all other agents of a swarm'}; it waits until it is read`,
     params: kind === 'agent' ? idParams : swarmParams,

@@ -26,6 +26,7 @@ export const nodeRoutes = (
   route({
     method: 'GET',
     path: '/livez',
+    cell: 'own',
     needs: 'nothing',
     summary: 'Liveness: the process responds; needs no quorum',
     query: readyQuery,
@@ -35,6 +36,7 @@ export const nodeRoutes = (
   route({
     method: 'GET',
     path: '/readyz',
+    cell: 'own',
     needs: 'nothing',
     summary: 'Readiness: a leader is known, a majority is reachable, and all entries committed at the start are applied',
     query: readyQuery,
@@ -53,6 +55,7 @@ export const nodeRoutes = (
   route({
     method: 'GET',
     path: '/metrics',
+    cell: 'own',
     needs: hasOpenMetrics ? 'nothing' : 'read',
     summary: 'Metrics for Prometheus',
     query: noQuery,
@@ -62,6 +65,7 @@ export const nodeRoutes = (
   route({
     method: 'GET',
     path: '/v1/debug',
+    cell: 'own',
     needs: 'admin',
     summary: 'Facts about this process for a bug report: its settings and its last log lines, without secrets',
     query: noQuery,
@@ -71,6 +75,7 @@ export const nodeRoutes = (
   route({
     method: 'GET',
     path: '/v1/status',
+    cell: 'own',
     needs: 'read',
     summary: 'Status of this node and its view of the cluster',
     query: viewQuery,
@@ -84,6 +89,7 @@ export const nodeRoutes = (
   route({
     method: 'GET',
     path: '/v1/partition',
+    cell: 'own',
     needs: 'read',
     summary: 'Which nodes can reach each other, the kind of split, and the state of this node',
     query: viewQuery,
@@ -96,6 +102,7 @@ export const nodeRoutes = (
   route({
     method: 'GET',
     path: '/v1/partition/history',
+    cell: 'own',
     needs: 'read',
     summary: 'Splits that this node has seen since its start, with their heal reports; newest last, at most `limit`',
     query: historyQuery,
@@ -112,6 +119,7 @@ export const nodeRoutes = (
 const sdkRoute = route({
   method: 'GET',
   path: '/sdk/quorate.py',
+  cell: 'own',
   needs: 'read',
   summary: 'A client and a worker for Python, in one file without dependencies',
   query: noQuery,
@@ -127,6 +135,7 @@ function snapshotRoute(node: NodeService): Route {
   return route({
     method: 'GET',
     path: '/v1/snapshot',
+    cell: 'own',
     needs: 'admin',
     summary: 'The whole state at a linearizable point, as a checksummed file',
     isStream: true,

@@ -1,5 +1,6 @@
 import { notifierAnswer, notifierBody } from '../../contract/notifier.ts';
 import { noQuery, readQuery } from '../../contract/requests/general.ts';
+import type { View } from '../../contract/view.ts';
 import type { NodeService } from '../../node/service.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { dateOf } from '../views.ts';
@@ -11,6 +12,7 @@ export const notifierRoutes = (node: NodeService): Route[] => [
   route({
     ...common,
     method: 'GET',
+    cell: 'own',
     summary: 'The receiver of the summaries of batches, and whether they arrive',
     query: readQuery,
     handle: async ({ query, read }) => {
@@ -21,6 +23,7 @@ export const notifierRoutes = (node: NodeService): Route[] => [
   route({
     ...common,
     method: 'PUT',
+    cell: { all: 'write' },
     summary: 'Send a summary of each batch that ends or stalls to this receiver',
     query: noQuery,
     body: notifierBody,
@@ -32,6 +35,7 @@ export const notifierRoutes = (node: NodeService): Route[] => [
   route({
     ...common,
     method: 'DELETE',
+    cell: { all: 'write' },
     summary: 'Send no more summaries of batches',
     query: noQuery,
     handle: async ({ submit, idempotencyKey }) => {
@@ -41,7 +45,7 @@ export const notifierRoutes = (node: NodeService): Route[] => [
   }),
 ];
 
-function notifierView(node: NodeService): object {
+function notifierView(node: NodeService): View<typeof notifierAnswer> {
   const { setup } = node.state().notifier;
   if (setup === undefined) return { state: 'off' };
   const { kind, url, stalledAfterMs, deliveredTs, failure } = setup;

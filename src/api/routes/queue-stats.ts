@@ -2,6 +2,7 @@ import type * as z from 'zod';
 import { allQueueStatsAnswer, queueStatsAnswer } from '../../contract/answers/queue-stats.ts';
 import { pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { queueParams } from '../../contract/requests/queues.ts';
+import type { Listed, View } from '../../contract/view.ts';
 import type { NodeService } from '../../node/service.ts';
 import { boundsMs, type Durations, Figures } from '../../tasks/figures.ts';
 import { route, type Route } from '../route.ts';
@@ -13,6 +14,7 @@ export const queueStatsRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/queue-stats',
+    cell: 'own',
     needs: 'read',
     summary: 'The work of each queue in the last hour, ordered by name',
     query: pagesQuery,
@@ -26,6 +28,7 @@ export const queueStatsRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/queues/:name/stats',
+    cell: 'own',
     needs: 'read',
     summary: 'The work of a queue in the last hour, and in each minute in which it did some',
     params: queueParams,
@@ -42,7 +45,7 @@ export const queueStatsRoutes = (node: NodeService): Route[] => [
   }),
 ];
 
-function summaryOf(node: NodeService, queue: string): object {
+function summaryOf(node: NodeService, queue: string): Listed<typeof allQueueStatsAnswer> {
   const { sinceTs, minutes } = node.queueStats.lastHour(queue, node.logTs());
   const { waiting, held } = node.state().tasks.of(queue);
   const sum = minutes.reduce((all, minute) => all.add(minute.figures), new Figures());
@@ -70,16 +73,24 @@ function totalsOf(node: NodeService, queues: readonly { readonly name: string }[
   return totals.toReversed().map(({ ts: minuteTs, ...sums }) => ({ at: new Date(minuteTs).toISOString(), ...sums }));
 }
 
-function sharedOf(node: NodeService): object {
+function sharedOf(node: NodeService): Pick<View<typeof queueStatsAnswer>, 'boundsMs' | 'breakersOpen' | 'ruleCache'> {
   const { registry, rules } = node.state();
   return { boundsMs, breakersOpen: registry.broken, ruleCache: rules.lookups };
 }
 
-function viewOf({ submitted, waited, ran, ends, breakersOpened, outages, mostWaiting }: Figures): object {
+function viewOf({
+  submitted,
+  waited,
+  ran,
+  ends,
+  breakersOpened,
+  outages,
+  mostWaiting,
+}: Figures): Omit<View<typeof queueStatsAnswer>['minutes'][number], 'at'> {
   return { submitted, waited: durationsView(waited), ran: durationsView(ran), ends, breakersOpened, outages, mostWaiting };
 }
 
-function durationsView(all: Durations): object {
+function durationsView(all: Durations): View<typeof queueStatsAnswer>['waited'] {
   const { count, sumMs, maxMs, counts } = all;
   return { count, sumMs, maxMs, p50Ms: all.quantileMs(0.5), p99Ms: all.quantileMs(0.99), counts };
 }

@@ -3,6 +3,7 @@ import { routesAnswer, routeTestAnswer } from '../../contract/answers/routes.ts'
 import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { queueBody, queueParams } from '../../contract/requests/queues.ts';
 import { routesBody, routeTestBody } from '../../contract/requests/routes.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import { routeOf } from '../../state/admission.ts';
@@ -20,11 +21,15 @@ import { dateOf, pageByName } from '../views.ts';
 /** Limit of the dead tasks that the deletion of their queue names. */
 const maxNamedDead = 10;
 
+/** The fields of a queue of which each cell has a part. */
+const queueCounts = ['waiting', 'running', 'tasks', 'spent', 'closed'];
+
 /** Queues, and the rules that choose among them. */
 export const queueRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/queues',
+    cell: { all: 'list', by: 'name', sum: queueCounts },
     needs: 'read',
     summary: 'Queues, ordered by name',
     query: pagesQuery,
@@ -38,6 +43,7 @@ export const queueRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/queues/:name',
+    cell: { all: 'read', sum: queueCounts },
     needs: 'read',
     summary: 'The settings of a queue, its tasks in numbers, and its closed gates',
     params: queueParams,
@@ -51,6 +57,7 @@ export const queueRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/queues/:name',
+    cell: { all: 'write', sum: queueCounts },
     needs: 'admin',
     summary: 'Create a queue, or change the settings that the body names; null gives one its default again',
     params: queueParams,
@@ -68,6 +75,7 @@ export const queueRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/queues/:name',
+    cell: { all: 'write' },
     needs: 'admin',
     summary: 'Delete a queue that has no unfinished tasks, and that no rule or schedule names',
     params: queueParams,
@@ -84,6 +92,7 @@ export const queueRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/routes',
+    cell: 'first',
     needs: 'read',
     summary: 'The rules that choose the queue of a task',
     query: readQuery,
@@ -97,6 +106,7 @@ export const queueRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/routes',
+    cell: { all: 'write' },
     needs: 'admin',
     summary: 'Replace all rules; with `ifVersion`, only if that is still their version',
     query: noQuery,
@@ -113,6 +123,7 @@ export const queueRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/routes/test',
+    cell: 'own',
     needs: 'read',
     summary: 'The queue that a task with these labels would get, and the rule that chooses it',
     query: readQuery,
@@ -135,7 +146,7 @@ export function queueNamed(node: Pick<NodeService, 'state'>, name: string): Queu
 
 const rateView = (rate: Rate | undefined) => rate && { ...rate, burst: burstOf(rate) };
 
-function queueView(node: NodeService, queue: Queue): Record<string, unknown> {
+function queueView(node: NodeService, queue: Queue): View<typeof queueAnswer> {
   const [state, ts] = [node.state(), node.logTs()];
   const { name, settings, pause, level } = queue;
   const { budget } = settings;
@@ -154,7 +165,7 @@ function queueView(node: NodeService, queue: Queue): Record<string, unknown> {
     warnings: warnings.length === 0 ? undefined : warnings,
     rate: rateView(settings.rate),
     intake: rateView(settings.intake),
-    budget: budget && { ...units, perMs: budget.perMs },
+    budget: budget && Object.assign(units, { perMs: budget.perMs }),
     spent: budget && Object.fromEntries(accounts.map(({ unit, spent }) => [unit, spent / 1e6])),
     periodEndsAt: budget && dateOf(periodEndTs(budget, ts)),
     waiting,

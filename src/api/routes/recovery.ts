@@ -14,6 +14,7 @@ export const copyRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/dr',
+    cell: 'own',
     needs: 'read',
     summary: 'The recovery keys, the last saved copy and the last drill',
     query: readQuery,
@@ -21,13 +22,15 @@ export const copyRoutes = (node: NodeService): Route[] => [
     handle: async ({ query: { consistency }, read }) => {
       await read(consistency);
       const { clusterId, recovery = null } = node.genesis();
-      const reports = Object.fromEntries(reportKinds.map((kind) => [kind, node.state().copies.get(kind) ?? null]));
+      const { copies } = node.state();
+      const reports = { copy: copies.get('copy') ?? null, drill: copies.get('drill') ?? null, failure: copies.get('failure') ?? null };
       return { body: { clusterId, ts: node.logTs(), recovery, ...reports } };
     },
   }),
   route({
     method: 'POST',
     path: '/v1/dr/reports',
+    cell: 'own',
     needs: 'admin',
     summary: 'Report that a snapshot file was saved, or that a drill passed or failed',
     query: noQuery,
@@ -45,6 +48,7 @@ export const promotionRoutes = (node: NodeService, onPromotion: ((promotion: Pro
   route({
     method: 'GET',
     path: '/v1/dr/standing',
+    cell: 'own',
     needs: 'nothing',
     summary: 'The end of the log of this node, and when it last had a leader; `quorate dr promote` asks for it',
     query: noQuery,
@@ -59,6 +63,7 @@ export const promotionRoutes = (node: NodeService, onPromotion: ((promotion: Pro
   route({
     method: 'POST',
     path: '/v1/dr/promotion',
+    cell: 'own',
     needs: 'nothing',
     summary: 'Show a promotion. If the recovery keys of this cluster have signed it, this node serves nothing from then on',
     query: noQuery,

@@ -7,6 +7,7 @@ export const replicationRoute = (node: NodeService): Route =>
   route({
     method: 'GET',
     path: '/v1/replication',
+    cell: 'own',
     needs: 'read',
     summary: 'How far each member is behind the log, and when the leader last heard it',
     query: noQuery,

@@ -5,6 +5,7 @@ import { reservationAnswer, reservedAnswer } from '../../contract/answers/reserv
 import { noQuery } from '../../contract/requests/general.ts';
 import { requestParts } from '../../contract/requests/parts.ts';
 import { reserveBody } from '../../contract/requests/reservations.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -28,6 +29,7 @@ export const reservationRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/reservations',
+    cell: 'onlyFirst',
     needs: 'read',
     summary: 'Reservations of files, oldest first',
     query: z.strictObject({ consistency, agent: name.optional(), limit, cursor: id.optional() }),
@@ -45,6 +47,7 @@ export const reservationRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/reservations',
+    cell: 'onlyFirst',
     needs: 'work',
     summary: 'Reserve path patterns for an agent, or renew them. Each is granted, or held by another agent',
     query: noQuery,
@@ -68,6 +71,7 @@ export const reservationRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/reservations/:id',
+    cell: 'onlyFirst',
     needs: 'work',
     summary: 'End a reservation',
     params: z.strictObject({ id }),
@@ -83,8 +87,8 @@ export const reservationRoutes = (node: NodeService): Route[] => [
 /** The wanted patterns that the agent has now, and those that others keep it from. */
 function standingOf(node: NodeService, { agent, generation, paths, isShared }: CommandOf<'ReservePaths'>) {
   const { reservations, registry } = node.state();
-  const granted: object[] = [];
-  const held: object[] = [];
+  const granted: View<typeof reservationAnswer>[] = [];
+  const held: View<typeof reservedAnswer>['held'][number][] = [];
   for (const path of new Set(paths)) {
     const own = registry.get(agent)?.generation === generation ? reservations.of(agent).get(path) : undefined;
     const other = own?.isShared === isShared ? undefined : reservations.conflictOf({ agent, path, isShared });

@@ -2,6 +2,7 @@ import { indexAnswer } from '../../contract/answers/general.ts';
 import { scheduleAnswer, schedulesAnswer } from '../../contract/answers/schedules.ts';
 import { emptyBody, noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { scheduleBody, scheduleParams } from '../../contract/requests/schedules.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { instructionsLength } from '../../core/instructions.ts';
 import { weightOfJson } from '../../core/json-text.ts';
@@ -20,6 +21,7 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/schedules',
+    cell: { all: 'list', by: 'name' },
     needs: 'read',
     summary: 'Schedules, ordered by name',
     query: pagesQuery,
@@ -34,6 +36,7 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/schedules/:name',
+    cell: 'byName',
     needs: 'read',
     summary: 'One schedule, with its next date',
     params: scheduleParams,
@@ -47,6 +50,7 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/schedules/:name',
+    cell: 'byName',
     needs: 'admin',
     summary: 'Create or replace a schedule',
     params: scheduleParams,
@@ -66,6 +70,7 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/schedules/:name',
+    cell: 'byName',
     needs: 'admin',
     summary: 'Delete a schedule; the tasks that it has submitted stay',
     params: scheduleParams,
@@ -84,6 +89,7 @@ const pauseRoute = (node: NodeService, verb: 'pause' | 'resume', summary: string
   route({
     method: 'POST',
     path: `/v1/schedules/:name/${verb}`,
+    cell: 'byName',
     needs: 'admin',
     summary,
     params: scheduleParams,
@@ -119,7 +125,7 @@ function scheduleNamed(node: NodeService, name: string): Schedule {
   return schedule;
 }
 
-function scheduleView({ tasks, nextTs, paused, ...schedule }: Schedule): Record<string, unknown> {
+function scheduleView({ tasks, nextTs, paused, ...schedule }: Schedule): View<typeof scheduleAnswer> {
   const [task] = tasks.map(({ task: _id, digest: _digest, own = [], options, payload, ...fields }) => {
     // These get the values of their queue.
     const leftOut = queuedFields.filter((field) => !own.includes(field) && hasDefault(fields, field)).map((field) => [field, undefined]);

@@ -3,6 +3,7 @@ import { sealKeysAnswer, secretAnswer, secretsAnswer, writtenSecretAnswer } from
 import { idParams } from '../../contract/requests/agents.ts';
 import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { secretBody } from '../../contract/requests/secrets.ts';
+import type { Listed, View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import { isPlain, type PlainSecret, type SealedSecret, type Secret } from '../../state/secrets.ts';
@@ -13,6 +14,7 @@ export const secretRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/secrets',
+    cell: 'onlyFirst',
     needs: 'read',
     summary: 'Names of the secrets, and which of them have a problem',
     query: readQuery,
@@ -26,6 +28,7 @@ export const secretRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/seal-keys',
+    cell: 'onlyFirst',
     needs: 'read',
     summary: 'Public keys of the nodes for shares of secrets, signed by the nodes',
     query: readQuery,
@@ -39,6 +42,7 @@ export const secretRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/secrets/:id',
+    cell: 'onlyFirst',
     needs: 'keys',
     summary: 'Store a secret that the client has sealed (docs/guide/votes.md); after: the version that it replaces, or 0',
     params: idParams,
@@ -54,6 +58,7 @@ export const secretRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/secrets/:id',
+    cell: 'onlyFirst',
     needs: 'keys',
     summary: 'A sealed secret, with the shares that nodes handed to approved recipients',
     params: idParams,
@@ -70,6 +75,7 @@ export const secretRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/secrets/:id',
+    cell: 'onlyFirst',
     needs: 'keys',
     summary: 'Delete a secret',
     params: idParams,
@@ -82,10 +88,16 @@ export const secretRoutes = (node: NodeService): Route[] => [
   }),
 ];
 
-const sealedView = ({ name, version, after, value, openings }: SealedSecret): unknown => ({ name, version, after, value, openings });
+const sealedView = ({ name, version, after, value, openings }: SealedSecret): View<typeof secretAnswer> => ({
+  name,
+  version,
+  after,
+  value,
+  openings,
+});
 
 /** @throws QuorateError with the vote that unlocks it, while it is locked. */
-function unlocked({ name, value, version, unlockedUntilTs }: PlainSecret): unknown {
+function unlocked({ name, value, version, unlockedUntilTs }: PlainSecret): View<typeof secretAnswer> {
   // Also by this node's clock, because a leader can hold back the log's time.
   if (unlockedUntilTs !== undefined && Date.now() < unlockedUntilTs)
     return { name, value, version, unlockedUntil: new Date(unlockedUntilTs).toISOString() };
@@ -99,7 +111,7 @@ function unlocked({ name, value, version, unlockedUntilTs }: PlainSecret): unkno
   );
 }
 
-function viewOf(secret: Secret, node: NodeService): unknown {
+function viewOf(secret: Secret, node: NodeService): Listed<typeof secretsAnswer> {
   const { name, version } = secret;
   const voters = new Set(node.status().members.flatMap(({ nodeId, voter }) => (voter ? nodeId : [])));
   return { name, version, sealed: !isPlain(secret), problem: node.state().secrets.problemOf(secret, voters) ?? null };

@@ -26,6 +26,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/sessions',
+    cell: { all: 'list', by: 'id' },
     needs: 'keys',
     summary: 'Sessions whose ids begin with a prefix, in order',
     query: keyListQuery,
@@ -42,6 +43,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/sessions/:id',
+    cell: 'bySession',
     needs: 'keys',
     summary: 'Write a session, which also renews it; ifVersion makes it conditional, 0 means only if absent',
     params: sessionParams,
@@ -57,6 +59,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/sessions/:id',
+    cell: 'bySession',
     needs: 'keys',
     summary:
       'Read a session without renewing it; with index, blocks until its version is greater or it ends, or for the time of wait (default 30s)',
@@ -83,6 +86,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/sessions/:id/touch',
+    cell: 'bySession',
     needs: 'keys',
     summary: 'Give a session its full time again, without a write; 404 if it has ended; ifVersion makes it conditional',
     params: sessionParams,
@@ -100,6 +104,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/sessions/:id',
+    cell: 'bySession',
     needs: 'keys',
     summary: 'End a session',
     params: sessionParams,

@@ -10,7 +10,7 @@ import { resultOf, route, type Route } from '../route.ts';
 import { taskHeldBy } from '../saved-steps.ts';
 import { sourceView } from '../sources.ts';
 
-const ofHolder = { method: 'POST', needs: 'work', params: taskParams, query: noQuery } as const;
+const ofHolder = { method: 'POST', cell: 'byName', needs: 'work', params: taskParams, query: noQuery } as const;
 
 export const sourceRoutes = (node: NodeService): Route[] => [
   route({

@@ -19,6 +19,7 @@ import {
   taskCheckpointBody,
   waitBody,
 } from '../../contract/steps.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type TaskId, taskId } from '../../core/ids.ts';
 import { childIdOf, stepKeyOf, stepLimits, stepsCapability } from '../../core/steps.ts';
@@ -32,18 +33,26 @@ import type { ChildEnd } from '../../tasks/logbook.ts';
 import { firstIndexOf, logbookOf, type Task } from '../../tasks/task.ts';
 import { findTask } from '../find-task.ts';
 import { gapsView } from '../history-views.ts';
-import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
+import { indexHeader, type Ok, resultOf, route, type Route, type RouteContext, valueOf } from '../route.ts';
 import { knowAssignment, taskHeldBy, wholeStepsView } from '../saved-steps.ts';
 import { submissionFor } from '../submitting.ts';
 import { shownJson } from '../text.ts';
 import { stateAnswer } from './tasks.ts';
 
-const ofHolder = { method: 'POST', needs: 'work', params: taskParams, query: noQuery, answers: { 200: savedAnswer } } as const;
+const ofHolder = {
+  method: 'POST',
+  cell: 'byName',
+  needs: 'work',
+  params: taskParams,
+  query: noQuery,
+  answers: { 200: savedAnswer },
+} as const;
 
 export const stepRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tasks/:id/steps',
+    cell: 'byName',
     needs: 'token',
     summary: 'The saved steps of a task, its checkpoint, wait, unread signals and children; needs the scope read, or work with a fence',
     params: taskParams,
@@ -139,6 +148,7 @@ export const stepRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tasks/:id/inputs/:other',
+    cell: 'byName',
     needs: 'work',
     summary: 'The outcome of a child or predecessor that a join or claim has `omitted`, as the holder of the task',
     params: inputParams,
@@ -168,6 +178,7 @@ export const stepRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/tasks/:id/signals/:name',
+    cell: 'byName',
     needs: 'submit',
     summary: 'Send a signal to an unfinished task, which keeps it until it waits for it',
     params: signalParams,
@@ -183,6 +194,7 @@ export const stepRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/tasks/:id/budget',
+    cell: 'byName',
     needs: 'approve',
     summary: 'Change the budget of a task and its children',
     params: taskParams,
@@ -218,9 +230,9 @@ async function save(
   }
 }
 
-function savedView(result: CommandResult, ids?: readonly string[]): RouteAnswer {
-  const { index, value } = resultOf(result);
-  return { headers: indexHeader(index), body: { index, next: value.kind === 'saved' ? value.next : undefined, ids } };
+function savedView(result: CommandResult, ids?: readonly string[]): Ok<typeof savedAnswer> {
+  const { index } = result;
+  return { headers: indexHeader(index), body: { index, next: valueOf(result, 'saved').next, ids } };
 }
 
 function childrenOf(node: NodeService, parent: Task, name: string, bodies: readonly TaskRequest[]): readonly Submission[] {
@@ -250,7 +262,7 @@ async function inputOf(node: NodeService, task: Task, id: TaskId, bounds: TokenB
 }
 
 /** Only the history has the steps of a task that has succeeded. @throws QuorateError if it doesn't. */
-async function anyStepsOf(node: NodeService, id: string, bounds: TokenBounds): Promise<unknown> {
+async function anyStepsOf(node: NodeService, id: string, bounds: TokenBounds): Promise<View<typeof stepsAnswer>> {
   const { task, isArchived, gaps } = await findTask(node, id, bounds);
   if (isArchived || task.state !== 'succeeded' || !task.requires.includes(stepsCapability))
     return { ...wholeStepsView(node, task), gaps: gapsView(gaps) };

@@ -13,6 +13,7 @@ export const taskFileRoutes = (node: NodeService): Route[] => [
   route({
     method: 'PUT',
     path: '/v1/tasks/:id/files/:name',
+    cell: 'byName',
     needs: 'work',
     summary: 'Attach a file to an attempt, as the holder of the task; a repeat has no effect',
     params: fileParams,
@@ -34,6 +35,7 @@ export const taskFileRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tasks/:id/files/:name',
+    cell: 'byName',
     needs: 'read',
     summary: 'Download a file, by default of the newest attempt that has one with this name',
     params: fileParams,

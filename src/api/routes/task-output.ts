@@ -1,6 +1,7 @@
 import { outputAnswer } from '../../contract/answers/task-output.ts';
 import { outputQuery } from '../../contract/requests/task-output.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
+import type { View } from '../../contract/view.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxOutputBytes, maxOutputHeadBytes } from '../../state/bounds.ts';
 import type { HistoryRecord } from '../../tasks/history-records.ts';
@@ -18,6 +19,7 @@ export const taskOutputRoute = (node: NodeService): Route =>
   route({
     method: 'GET',
     path: '/v1/tasks/:id/output',
+    cell: 'byName',
     needs: 'read',
     summary: 'The output of an attempt: its first 4 MiB and its last 64 KiB',
     params: taskParams,
@@ -88,7 +90,7 @@ class OutputReading {
     }
   }
 
-  view(): object {
+  view(): Pick<View<typeof outputAnswer>, 'offset' | 'end' | 'text' | 'earlier'> {
     const parts = this.#output
       .piecesFrom(this.#from)
       .map((each) => ({ offset: each.offset, end: offsetAfter(each), text: textOfPiece(each) }));

@@ -22,6 +22,7 @@ import {
   tasksBody,
   tasksQuery,
 } from '../../contract/requests/tasks.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
 import { baseStep } from '../../core/source.ts';
@@ -33,7 +34,7 @@ import type { CommandResult } from '../../state/results.ts';
 import { ordinalOf, type Task } from '../../tasks/task.ts';
 import { lacksAssignment } from '../callers.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
-import { indexHeader, resultOf, route, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
+import { type AnswerTo, indexHeader, type Ok, route, type Route, valueOf, type RouteContext } from '../route.ts';
 import { retryFromBase } from '../sources.ts';
 import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
 import { liveTaskView, taskRecord } from '../task-record.ts';
@@ -48,6 +49,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/tasks',
+    cell: 'submitTasks',
     needs: 'submit',
     summary: 'Submit one task, or up to 1000 at once',
     query: submitQuery,
@@ -57,7 +59,8 @@ export const taskRoutes = (node: NodeService): Route[] => [
       // One task that waits for room keeps the commands and results of all others.
       if (Array.isArray(body)) keep(body.length * submissionBytes);
       const submitter = { node, submit, by, key: idempotencyKey, header, waitMs: wait, signal };
-      const send = (): Promise<RouteAnswer> => (Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn));
+      const send = (): Promise<AnswerTo<{ 200: typeof submittedAnswer; 201: typeof taskChangeAnswer }>> =>
+        Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn);
       // An old state version drops fields, and this node may only have missed the upgrade.
       return node.state().version < versionWith.queues ? node.readPoint('linearizable', { signal }).then(send) : send();
     },
@@ -65,6 +68,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tasks',
+    cell: 'listTasksByCreation',
     needs: 'read',
     summary: 'Tasks in the order of their creation',
     query: tasksQuery,
@@ -89,6 +93,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/tasks',
+    cell: { all: 'write', sum: ['purged'] },
     needs: 'submit',
     summary: 'Delete all dead tasks, or those of one type or queue; requires `state=dead`',
     query: purgeQuery,
@@ -98,6 +103,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tasks/:id',
+    cell: 'byName',
     needs: 'read',
     summary: 'One task, from the state or the history; with wait, blocks until it has ended',
     params: taskParams,
@@ -115,6 +121,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/tasks/:id',
+    cell: 'byName',
     needs: 'submit',
     summary: 'Cancel a task',
     params: taskParams,
@@ -126,6 +133,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/tasks/:id/complete',
+    cell: 'byName',
     needs: 'work',
     summary: 'Complete a task, as its holder',
     params: taskParams,
@@ -145,6 +153,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/tasks/:id/fail',
+    cell: 'byName',
     needs: 'work',
     summary: 'Report a failed attempt, as the holder of the task',
     params: taskParams,
@@ -167,6 +176,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/tasks/:id/release',
+    cell: 'byName',
     needs: 'work',
     summary: 'Return a task to the queue, as its holder, without counting the attempt',
     params: taskParams,
@@ -189,6 +199,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/tasks/:id/heartbeat',
+    cell: 'byName',
     needs: 'work',
     // The lease would expire meanwhile.
     awaitsReplay: false,
@@ -206,6 +217,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/tasks/:id/retry',
+    cell: 'byName',
     needs: 'submit',
     summary: 'Requeue a dead, expired or cancelled task',
     params: taskParams,
@@ -228,6 +240,7 @@ export const taskRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/tasks/:id/pick',
+    cell: 'byName',
     needs: 'approve',
     summary: 'End a race without agreement with the answer of one runner',
     params: taskParams,
@@ -247,8 +260,13 @@ const isBetween = (ts: number, since: number, until: number): boolean => since <
 const ifKnown = <T>(node: NodeService, part: T, since = 3): T | undefined => (node.state().version < since ? undefined : part);
 
 /** A repeat renews the lease too, because its agent counts from then. Its output was taken the first time. */
-function renewedAnswer(node: NodeService, task: TaskId, fence: number, body: unknown): RouteAnswer {
-  const answer: RouteAnswer = { body, again: () => node.taskHeartbeat(task, fence, {}).then(() => answer) };
+function renewedAnswer(
+  node: NodeService,
+  task: TaskId,
+  fence: number,
+  body: View<typeof taskHeartbeatAnswer>,
+): Ok<typeof taskHeartbeatAnswer> {
+  const answer: Ok<typeof taskHeartbeatAnswer> = { body, again: () => node.taskHeartbeat(task, fence, {}).then(() => answer) };
   return answer;
 }
 
@@ -256,6 +274,7 @@ const gateRoute = (gate: 'approval' | 'after', needs: 'approve' | 'submit', summ
   route({
     method: 'POST',
     path: `/v1/tasks/:id/gates/${gate}`,
+    cell: 'byName',
     needs,
     summary,
     params: taskParams,
@@ -266,9 +285,9 @@ const gateRoute = (gate: 'approval' | 'after', needs: 'approve' | 'submit', summ
       stateAnswer(id, await submit({ op: 'OpenGate', task: taskId(id), gate, open, who: by, reason }, idempotencyKey)),
   });
 
-export function stateAnswer(id: string, result: CommandResult): RouteAnswer {
-  const { index, value } = resultOf(result);
-  return { headers: indexHeader(index), body: { id, state: value.kind === 'task' ? value.state : undefined, index } };
+export function stateAnswer(id: string, result: CommandResult): Ok<typeof taskChangeAnswer> {
+  const { index } = result;
+  return { headers: indexHeader(index), body: { id, state: valueOf(result, 'task').state, index } };
 }
 
 /** Dead tasks deleted in one batch. */

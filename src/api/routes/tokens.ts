@@ -13,6 +13,7 @@ export const tokenRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/tokens',
+    cell: 'createToken',
     needs: 'admin',
     summary: 'Create a token for clients. Only this response contains it: the cluster keeps its hash',
     query: noQuery,
@@ -28,6 +29,7 @@ export const tokenRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tokens',
+    cell: 'own',
     needs: 'admin',
     summary: 'The tokens of clients, without the tokens themselves',
     query: readQuery,
@@ -44,6 +46,7 @@ export const tokenRoutes = (node: NodeService): Route[] => [
   route({
     method: 'DELETE',
     path: '/v1/tokens/:id',
+    cell: { all: 'write' },
     needs: 'admin',
     summary: 'Revoke a token',
     params: idParams,
@@ -58,6 +61,7 @@ export const tokenRoutes = (node: NodeService): Route[] => [
     method: 'POST',
     // Not `DELETE /v1/tokens`, which a script with an empty id could send.
     path: '/v1/tokens/revoke',
+    cell: { all: 'write' },
     needs: 'admin',
     summary: "Revoke all tokens of clients in one step, also that of this request. A voter's operator.token then creates the next",
     query: noQuery,

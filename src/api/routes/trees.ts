@@ -1,6 +1,7 @@
 import { flowAnswer, treeAnswer, treeTitleLength } from '../../contract/answers/trees.ts';
 import { readQuery } from '../../contract/requests/general.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -20,6 +21,7 @@ export const treeRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tasks/:id/tree',
+    cell: 'byName',
     needs: 'read',
     summary: `Up to ${maxTasks} predecessors of a task, and as many tasks that wait for it`,
     params: taskParams,
@@ -42,6 +44,7 @@ export const treeRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/tasks/:id/flow',
+    cell: 'byName',
     needs: 'read',
     summary: `Up to ${maxFlowTasks} tasks that are tied to this one in any way, also archived ones, with their attempts`,
     params: taskParams,
@@ -52,7 +55,7 @@ export const treeRoutes = (node: NodeService): Route[] => [
       const { task: root } = await findTask(node, id, { signal, by });
       const records = new TaskRecords(node, { signal, by, turn });
       const flow = await new FlowSearch(node.state().tasks, records).around(root);
-      const tasks: object[] = [];
+      const tasks: View<typeof flowAnswer>['tasks'][number][] = [];
       for (const task of flow.tasks) {
         const times = { createdAt: dateOf(task.createdTs), endedAt: dateOf(task.endedTs) };
         tasks.push({ ...viewOf(task, undefined), ...times, attempts: await attemptsView(task, records) });

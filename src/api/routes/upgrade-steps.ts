@@ -11,6 +11,7 @@ export const upgradeStepRoutes = (node: NodeService, crashes: () => readonly num
   route({
     method: 'GET',
     path: '/v1/upgrade/vitals',
+    cell: 'own',
     needs: 'read',
     summary: 'What this node has seen in the last hour: requests, failures, durations of writes, elections and its crashes',
     query: noQuery,
@@ -23,6 +24,7 @@ export const upgradeStepRoutes = (node: NodeService, crashes: () => readonly num
     route({
       method: 'POST',
       path: '/v1/upgrade/audit',
+      cell: 'own',
       needs: 'admin',
       summary: 'Make all nodes hash their states at one index and compare them; `audit` in /v1/status has the result',
       query: noQuery,
@@ -38,6 +40,7 @@ export const upgradeStepRoutes = (node: NodeService, crashes: () => readonly num
   route({
     method: 'POST',
     path: '/v1/upgrade/back',
+    cell: 'own',
     needs: 'admin',
     summary:
       "This node, which has the permit to restart, stops serving and saves the leader's state in place of its own; repeat until it is done",

@@ -2,6 +2,7 @@ import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
 import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../../contract/answers/votes.ts';
 import { noQuery, viewQuery } from '../../contract/requests/general.ts';
 import { ballotBody, type VoteBody, voteParams, voteQuery, votesBody, votesQuery } from '../../contract/requests/votes.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isObject } from '../../core/object-of.ts';
 import type { NodeService, VoteService } from '../../node/service.ts';
@@ -39,6 +40,7 @@ const sharedRoutes = (node: NodeService): Route[] => [
   route({
     method: 'POST',
     path: '/v1/votes',
+    cell: 'openVotes',
     needs: 'submit',
     summary:
       'Open a vote, or up to 1000 at once; wait: milliseconds to wait for the certificate. Votes on the members need the scope admin',
@@ -61,6 +63,7 @@ const sharedRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/votes',
+    cell: 'first',
     needs: 'read',
     summary: 'Votes known to this node, open ones first, newest first',
     query: votesQuery,
@@ -77,6 +80,7 @@ const sharedRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/votes/evidence',
+    cell: 'own',
     needs: 'read',
     summary: 'Evidence of Byzantine behaviour that this node saw',
     query: viewQuery,
@@ -90,6 +94,7 @@ const sharedRoutes = (node: NodeService): Route[] => [
   route({
     method: 'GET',
     path: '/v1/votes/:id',
+    cell: 'findVote',
     needs: 'read',
     summary: 'A vote, with its certificate if it has one; with wait, blocks until then',
     params: voteParams,
@@ -111,6 +116,7 @@ const ballotRoute = (node: NodeService): Route =>
   route({
     method: 'POST',
     path: '/v1/votes/:id/ballots',
+    cell: 'own',
     needs: 'operator',
     summary: "Cast this node's one ballot, for its operator. Requires the node's operator.token as bearer token",
     params: voteParams,
@@ -210,7 +216,7 @@ function known(votes: VoteService, id: string): VoteView {
   return view;
 }
 
-function viewOf(votes: VoteService, id: string): unknown {
+function viewOf(votes: VoteService, id: string): View<typeof voteAnswer> {
   const view = known(votes, id);
   const { certificate: _certificate, ...rest } = view;
   const document = documentOf(votes, view);

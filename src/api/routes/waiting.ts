@@ -17,6 +17,7 @@ export function waitingRoutes(node: NodeService): Route[] {
     route({
       method: 'GET',
       path: '/v1/waiting',
+      cell: 'listWaiting',
       needs: 'read',
       summary:
         'What waits for a person: pauses, empty budgets, outages, rests, stalled commands, approvals, questions, answers without agreement, failed predecessors, reviews and red targets',
@@ -39,6 +40,7 @@ export function waitingRoutes(node: NodeService): Route[] {
     route({
       method: 'GET',
       path: '/v1/changes',
+      cell: 'listWaiting',
       needs: 'read',
       summary: 'The changes that have passed, and are neither merged nor rejected; of each only its newest revision',
       query: readQuery,

@@ -1,9 +1,11 @@
 import { watchAnswer } from '../../contract/answers/keys.ts';
 import { watchQuery } from '../../contract/requests/keys.ts';
+import type { View } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { clusterTag } from '../../node/members/genesis.ts';
 import type { NodeService, WatchPage, WatchPageLimits, WatchPosition } from '../../node/service.ts';
-import { route, type Route } from '../route.ts';
+import type { Encoded } from '../declared-answer.ts';
+import { jsonBytes, route, type Route } from '../route.ts';
 
 const badCursor = (why: string): QuorateError =>
   new QuorateError(failure('invalid_argument', `query cursor: ${why}`, { path: 'cursor', in: 'query' }));
@@ -19,11 +21,11 @@ function positionIn(cursor: string, cluster: number): WatchPosition | undefined 
 }
 
 /** Bytes, because a text would be encoded again for each watcher. */
-const encoded = new WeakMap<WatchPage, Buffer>();
+const encoded = new WeakMap<WatchPage, Encoded<View<typeof watchAnswer>>>();
 
-function bytesOf(page: WatchPage, cluster: number): Buffer {
+function bytesOf(page: WatchPage, cluster: number): Encoded<View<typeof watchAnswer>> {
   const { reset, changes, mark, next } = page;
-  const bytes = encoded.get(page) ?? Buffer.from(JSON.stringify({ reset, changes, mark, cursor: cursorOf(cluster, next) }));
+  const bytes = encoded.get(page) ?? jsonBytes({ reset, changes, mark, cursor: cursorOf(cluster, next) });
   encoded.set(page, bytes);
   return bytes;
 }
@@ -34,6 +36,7 @@ export function watchRoute(node: NodeService, limits?: WatchPageLimits): Route {
   return route({
     method: 'GET',
     path: '/v1/watch',
+    cell: 'watchOneCell',
     needs: 'read',
     summary: 'The keys of a prefix, and with a cursor their changes; blocks until there are any, or for the time of wait',
     query: watchQuery,

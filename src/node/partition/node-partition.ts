@@ -8,7 +8,7 @@ import type { NodeKeys } from '../../replica/audit/log-head.ts';
 import { ticksPerHeartbeat } from '../../replica/replica-options.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type PartitionPorts, type PartitionView, partitionView, type SplitGossip } from './partition-ports.ts';
-import { type NameOf, type PartitionStatus, partitionStatus, splitView } from './partition-views.ts';
+import { type NameOf, type PartitionStatus, partitionStatus, type SplitView, splitView } from './partition-views.ts';
 import { Partition } from './partition.ts';
 
 export type PartitionChecks = Pick<PartitionPorts, 'onLost' | 'onSettled' | 'encode'>;
@@ -133,7 +133,7 @@ export class NodePartition {
   }
 
   /** Past splits, the newest last, at most `limit`. */
-  history(limit = Infinity): readonly Record<string, unknown>[] {
+  history(limit = Infinity): readonly SplitView[] {
     return this.protocol.history.splits.slice(-limit).map((split) => splitView(split, this.#ports.nameOf));
   }
 }

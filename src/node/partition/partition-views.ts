@@ -1,3 +1,5 @@
+import type { splitsAnswer } from '../../contract/answers/partition.ts';
+import type { View } from '../../contract/view.ts';
 import { isName, type NodeId, nodeId } from '../../core/ids.ts';
 import type { LinkEvidence, LinkState } from '../../detector/link-watch.ts';
 import type { SplitClass } from '../../partition/classify.ts';
@@ -105,8 +107,18 @@ function namedConflict({ key, winnerDot, losers }: HealReport['gossip']['conflic
   return { key, winnerDot: named(winnerDot), losers: losers.map(named) };
 }
 
+export type SplitView = View<typeof splitsAnswer>['items'][number];
+
+function namedHappening(happening: Split['happenings'][number], nameOf: NameOf): SplitView['happenings'][number] {
+  if (happening.kind === 'state' || happening.kind === 'requeue') return happening;
+  if (happening.kind === 'edge') return { ...happening, node: nameOf(happening.node), peer: nameOf(happening.peer) };
+  if (happening.kind === 'commit') return { ...happening, node: nameOf(happening.node) };
+  if (happening.kind !== 'leader') return { ...happening, peer: nameOf(happening.peer) };
+  return { ...happening, node: nameOf(happening.node), leader: happening.leader === undefined ? null : nameOf(happening.leader) };
+}
+
 /** A split with node names instead of ids. */
-export function splitView(split: Split, nameOf: NameOf): Record<string, unknown> {
+export function splitView(split: Split, nameOf: NameOf): SplitView {
   const named = (node: NodeId | undefined): string | null => (node === undefined ? null : nameOf(node));
   const { report } = split;
   return {
@@ -116,12 +128,7 @@ export function splitView(split: Split, nameOf: NameOf): Record<string, unknown>
     endMs: split.endMs ?? null,
     class: split.class,
     sides: sideNames(split.sides, nameOf),
-    happenings: split.happenings.map((happening) => ({
-      ...happening,
-      ...('node' in happening ? { node: nameOf(happening.node) } : {}),
-      ...('peer' in happening ? { peer: nameOf(happening.peer) } : {}),
-      ...('leader' in happening ? { leader: named(happening.leader) } : {}),
-    })),
+    happenings: split.happenings.map((happening) => namedHappening(happening, nameOf)),
     omitted: split.omitted,
     report:
       report === undefined

@@ -1,10 +1,12 @@
+import type { waitingAnswer } from '../../contract/answers/waiting.ts';
+import type { Listed } from '../../contract/view.ts';
 import { taskArgument } from '../../core/ids.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { StoredBatch } from '../../tasks/batches.ts';
 import { exhaustionOf } from '../../tasks/gates/batch-budget.ts';
 import { whyPausedByBase } from '../../tasks/gates/batch.ts';
 import { budgetGate, isExhausted } from '../../tasks/gates/budget.ts';
-import { type ClosedGate, reasonsOf, restText } from '../../tasks/gates/explain.ts';
+import { reasonsOf, restText } from '../../tasks/gates/explain.ts';
 import type { GateReason } from '../../tasks/gates/gate.ts';
 import { hasOutage, outageGate } from '../../tasks/gates/outage.ts';
 import { pausedGate } from '../../tasks/gates/paused.ts';
@@ -16,7 +18,7 @@ import { isDisputed, isFailure, type Task } from '../../tasks/task.ts';
 
 /** A closed gate that a person has to open, a resting agent, a stalled command, a review, or a red target. */
 export interface WaitingItem extends GateReason {
-  readonly gate: ClosedGate['gate'] | 'rest' | 'review' | 'landing' | 'stall';
+  readonly gate: Listed<typeof waitingAnswer>['gate'];
   readonly agent?: string;
   readonly queue: string;
   readonly batch?: string;
@@ -57,10 +59,14 @@ export function waitingIn(state: ClusterState, ts: number): { readonly items: re
 }
 
 export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): readonly WaitingItem[] {
-  // An outage lasts while its gate is open for a trial, which may find no agent.
-  const gates = [queue.pause && pausedGate, isExhausted(queue, ts) && budgetGate, hasOutage(queue) && outageGate];
-  return gates.flatMap((gate) =>
-    gate ? { gate: gate.name, ...gate.why(queue, state.tasks.of(queue.name).held, ts), queue: queue.name } : [],
+  const gates = [
+    ['paused', pausedGate, queue.pause !== undefined],
+    ['budget', budgetGate, isExhausted(queue, ts)],
+    // An outage lasts while its gate is open for a trial, which may find no agent.
+    ['outage', outageGate, hasOutage(queue)],
+  ] as const;
+  return gates.flatMap(([name, gate, isClosed]) =>
+    isClosed ? { gate: name, ...gate.why(queue, state.tasks.of(queue.name).held, ts), queue: queue.name } : [],
   );
 }
 
@@ -77,7 +83,7 @@ export const waitingAtPayer = (state: ClusterState, payer: Task, ts: number): re
   taskBudgetGate.isClosed(state, payer, ts)
     ? [
         {
-          gate: taskBudgetGate.name,
+          gate: 'task-budget',
           ...taskBudgetGate.why(state, payer, ts),
           task: payer.id,
           queue: payer.queue,
@@ -87,13 +93,26 @@ export const waitingAtPayer = (state: ClusterState, payer: Task, ts: number): re
     : [];
 
 export function waitingAtTask(state: ClusterState, task: Task, ts: number): readonly WaitingItem[] {
-  const about = (reason: ClosedGate): WaitingItem => ({ ...reason, task: task.id, queue: task.queue, title: task.extras?.title });
+  const about = (reason: GateReason & Pick<WaitingItem, 'gate'>): WaitingItem => ({
+    ...reason,
+    task: task.id,
+    queue: task.queue,
+    title: task.extras?.title,
+  });
   if (task.state === 'pending' && task.requires.includes('person'))
     return [about({ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${taskArgument(task.id)} TEXT` })];
   if (task.state !== 'blocked') return [];
   const { asked, waitsFor = [] } = task.extras ?? {};
-  const gates = [asked && 'approval', waitsFor.some((id) => hasFailed(state.tasks.get(id))) && 'after', isDisputed(task) && 'agreement'];
-  return gates.some(Boolean) ? reasonsOf(state, task, ts).flatMap((reason) => (gates.includes(reason.gate) ? about(reason) : [])) : [];
+  const gates = [
+    asked && 'approval',
+    waitsFor.some((id) => hasFailed(state.tasks.get(id))) && 'after',
+    isDisputed(task) && 'agreement',
+  ] as const;
+  if (!gates.some(Boolean)) return [];
+  return reasonsOf(state, task, ts).flatMap((reason) => {
+    const gate = gates.find((each) => each === reason.gate);
+    return gate ? about({ ...reason, gate }) : [];
+  });
 }
 
 export const hasFailed = (task: Task | undefined): boolean => task !== undefined && isFailure(task.state);

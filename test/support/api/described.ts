@@ -151,6 +151,6 @@ export async function expectDescribed(): Promise<void> {
   const found = mistakes.splice(0);
   if (found.length > 0)
     throw new Error(
-      `answers that /openapi.json does not describe; add their fields to src/api/answers.ts:\n${[...new Set(found)].slice(0, 10).join('\n')}`,
+      `answers that /openapi.json does not describe; add their fields to src/contract/answers:\n${[...new Set(found)].slice(0, 10).join('\n')}`,
     );
 }
