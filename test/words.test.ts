@@ -5,7 +5,7 @@ import { expect } from 'chai';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const folders = ['src', 'daemon', 'sim', 'tools', 'ui', 'docs'];
-const pages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md'];
+const pages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'SECURITY.md', 'test/README.md'];
 
 /** Words that hide the meaning, with better ones. */
 const unclear: readonly (readonly [word: string, better: string])[] = [

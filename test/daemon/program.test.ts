@@ -12,6 +12,7 @@ import { createProgram } from '../../daemon/program.ts';
 import { eventText } from '../../daemon/commands/events.ts';
 import { keyTexts } from '../../daemon/node/keys.ts';
 import { bareContext } from '../../daemon/cli/context.ts';
+import { version } from '../../src/core/version.ts';
 import { nearest } from '../../src/core/edit-distance.ts';
 import { run, runWith } from '../support/processes/run.ts';
 import { exitCodeOf } from '../../daemon/cli/errors.ts';
@@ -136,7 +137,7 @@ describe('daemon: usage errors', () => {
   it('prints its version with --version', async () => {
     const { code, out } = await run('--version');
 
-    expect({ code, out }).to.deep.equal({ code: 0, out: '1.4.0\n' });
+    expect({ code, out }).to.deep.equal({ code: 0, out: `${version}\n` });
   });
 
   it('says where --consistency has no effect', async () => {

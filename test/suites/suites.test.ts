@@ -27,7 +27,7 @@ const suitesIn = (text = ''): readonly Suite[] =>
 describe('the suites', () => {
   for (const [name, text] of [
     ['.ci/run', textOf('.ci/run')],
-    ['test:all', scripts['test:all']],
+    ['.ci/all', textOf('.ci/all')],
   ])
     it(`of ${name} run each test of each test file exactly once`, () => {
       const suites = suitesIn(text);
@@ -55,7 +55,7 @@ describe('the suites', () => {
       'test:long',
       // It measures the tests of a folder, and has no verdict.
       'test:mutation',
-      ...scriptsIn(scripts['test:all']),
+      ...scriptsIn(textOf('.ci/all').replace(/^#.*/gm, '')),
     ]);
   });
 });

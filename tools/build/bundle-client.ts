@@ -88,4 +88,5 @@ const manifest = {
 };
 write('package.json', `${JSON.stringify(manifest, undefined, 2)}\n`);
 write('THIRD-PARTY-NOTICES.txt', noticesOf(Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs))));
+copyFileSync('tools/build/client-readme.md', join(target, 'README.md'));
 copyFileSync('LICENSE', join(target, 'LICENSE'));

@@ -155,6 +155,12 @@ describe('end to end: the package, installed in an empty folder', function () {
       expect(await evaluate(example.replace("'quorate'", "'quorate-client'"))).to.equal('6\n');
     });
 
+    it('runs the example of its own README', async () => {
+      const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(inProject('node_modules/quorate-client/README.md'), 'utf8')) ?? [];
+
+      expect(await evaluate(example)).to.equal('HELLO\n');
+    });
+
     it('runs the lock of docs/guide/locks.md', async () => {
       const [, example = ''] = /```js\n([^]*?)^```/m.exec(await readFile(join(root, 'docs/guide/locks.md'), 'utf8')) ?? [];
 
