@@ -341,7 +341,7 @@ describe('tidiness', () => {
     const places = new Map<string, string[]>();
     for (const file of files.filter((each) => each.startsWith('src/') && each !== 'src/legacy.ts'))
       for (const [, name = ''] of withoutComments(file).matchAll(/^export (?:abstract )?(?:class|interface|type|function|const) (\w+)/gm))
-        places.set(name, [...(places.get(name) ?? []), file]);
+        places.set(name, [...new Set(places.get(name)).add(file)]);
 
     expect([...places].filter(([, found]) => found.length > 1)).to.deep.equal([]);
   });

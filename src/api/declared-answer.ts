@@ -1,7 +1,7 @@
 // Types that bind a route's handler to the schemas of its `answers`. They cost nothing at run time.
 
 import type * as z from 'zod';
-import type { View } from '../contract/view.ts';
+import type { ViewOf } from '../contract/view.ts';
 
 /** Keyed by status: the schema of the JSON, or the media type of another format. */
 export type Answers = Readonly<Record<number, z.ZodType | string>>;
@@ -12,7 +12,7 @@ export type Encoded<T> = (string | Buffer) & { readonly encodes: T };
 /** The pairs of status and body that the answers allow. */
 export type StatusAndBody<A extends Answers> = {
   [Status in keyof A]: (Status extends 200 ? { readonly status?: 200 } : { readonly status: Status }) & {
-    readonly body: View<A[Status]> | Encoded<View<A[Status]>>;
+    readonly body: ViewOf<A[Status]> | Encoded<ViewOf<A[Status]>>;
   };
 }[keyof A];
 

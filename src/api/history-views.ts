@@ -1,5 +1,5 @@
 import type { endAnswer, taskHistoryAnswer } from '../contract/history.ts';
-import type { View } from '../contract/view.ts';
+import type { ViewOf } from '../contract/view.ts';
 import { repositoryAmong } from '../core/source.ts';
 import type { Gap } from '../history/queries.ts';
 import { type HistoryRecord, type PastAttempt, type RecordOf, shortError } from '../tasks/history-records.ts';
@@ -17,7 +17,7 @@ export const gapsView = (gaps: readonly Gap[]): readonly { readonly from: string
     ? undefined
     : gaps.map(({ firstTs, lastTs }) => ({ from: new Date(firstTs).toISOString(), to: new Date(lastTs).toISOString() }));
 
-type End = View<typeof endAnswer>;
+type End = ViewOf<typeof endAnswer>;
 
 const endMarks = ({ task, ts }: RecordOf<'end'>, isRetried: boolean): Pick<End, 'endedAt' | 'reason' | 'retried' | 'archived'> => ({
   endedAt: dateOf(task.endedTs ?? ts),
@@ -27,7 +27,7 @@ const endMarks = ({ task, ts }: RecordOf<'end'>, isRetried: boolean): Pick<End, 
 });
 
 /** A task as it was at its end. */
-export const wholeEndView = (node: Viewer, end: RecordOf<'end'>, isRetried: boolean): View<typeof taskHistoryAnswer>['ends'][number] =>
+export const wholeEndView = (node: Viewer, end: RecordOf<'end'>, isRetried: boolean): ViewOf<typeof taskHistoryAnswer>['ends'][number] =>
   Object.assign(taskView(node, end.task), endMarks(end, isRetried), end.task.extras?.logbook && logbookView(end.task.extras.logbook));
 
 /** Without `full`, only the small fields of the task. */
@@ -73,7 +73,7 @@ function summaryView(task: Task): Omit<End, 'endedAt'> {
   };
 }
 
-export function attemptView({ createdIndex, ts }: HistoryRecord, past: PastAttempt): View<typeof taskHistoryAnswer>['attempts'][number] {
+export function attemptView({ createdIndex, ts }: HistoryRecord, past: PastAttempt): ViewOf<typeof taskHistoryAnswer>['attempts'][number] {
   const { attempt, fence, agent, startedTs, reason, error, stack, usage } = past;
   return {
     createdIndex,

@@ -2,7 +2,7 @@ import type { FastifyReply } from 'fastify';
 import * as z from 'zod';
 import { untilFirstFlaw } from '../contract/first-flaw.ts';
 import { emptyBody, maxAgeQuery } from '../contract/requests/general.ts';
-import type { View } from '../contract/view.ts';
+import type { ViewOf } from '../contract/view.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
@@ -94,7 +94,7 @@ type Undescribed = typeof alreadySent | { readonly status: 503; readonly content
 type Checked<
   A extends Answers,
   Given extends RouteAnswer,
-  Fields = UndeclaredFields<Exclude<Given, Undescribed>['body'], View<A[keyof A]>>,
+  Fields = UndeclaredFields<Exclude<Given, Undescribed>['body'], ViewOf<A[keyof A]>>,
 > = [Fields] extends [never] ? Route : { readonly undeclaredFields: Fields };
 
 /** Encodes a body early, and keeps its type for the check against the route's schema. */

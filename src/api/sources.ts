@@ -1,5 +1,5 @@
 import { type sourceAnswer, sourceHeaderFields } from '../contract/source.ts';
-import type { View } from '../contract/view.ts';
+import type { ViewOf } from '../contract/view.ts';
 import { type LogIndex, type TaskId, taskId } from '../core/ids.ts';
 import { promptsCapability } from '../core/instructions.ts';
 import { baseStep, claimsType, repositoryCapability, sourceHeader, type TaskSource } from '../core/source.ts';
@@ -36,7 +36,7 @@ export function needsIn(
   return requires;
 }
 
-export const sourceView = ({ repository, name, commit }: StoredSource): View<typeof sourceAnswer> => ({ repository, name, commit });
+export const sourceView = ({ repository, name, commit }: StoredSource): ViewOf<typeof sourceAnswer> => ({ repository, name, commit });
 
 /** Moves the source of a batch or a task to the commit that the request names. */
 export async function moveSourceOf(of: 'batch' | 'task', id: string, { header, submit, idempotencyKey }: RouteContext): Promise<LogIndex> {

@@ -1,5 +1,5 @@
 import type { taskAnswer } from '../contract/answers/tasks.ts';
-import type { View } from '../contract/view.ts';
+import type { ViewOf } from '../contract/view.ts';
 import type { NodeService, TokenBounds } from '../node/service.ts';
 import { awaitedBy } from '../tasks/gates/after.ts';
 import { agentReasonOf, reasonsOf } from '../tasks/gates/explain.ts';
@@ -18,15 +18,15 @@ const maxBlocked = 1000;
 const maxBehind = 1000;
 
 /** A task with the progress that its agent has reported. */
-export function liveTaskView(node: TaskReader, task: Task): View<typeof taskAnswer> {
+export function liveTaskView(node: TaskReader, task: Task): ViewOf<typeof taskAnswer> {
   const { progress, note } = node.progressOf(task.id) ?? {};
   return Object.assign(taskView(node, task), instructionsView(instructionsOf(node.state(), task)), { progress, note } satisfies Partial<
-    View<typeof taskAnswer>
+    ViewOf<typeof taskAnswer>
   >);
 }
 
 /** A task with all that would take too long for a list. */
-function wholeTaskView(node: TaskReader, task: Task): View<typeof taskAnswer> {
+function wholeTaskView(node: TaskReader, task: Task): ViewOf<typeof taskAnswer> {
   const [state, ts] = [node.state(), node.logTs()];
   const failed = awaitedBy(state, task).flatMap((before) => (isFailure(before.state) ? before.id : []));
   const blocks: string[] = [];
@@ -36,11 +36,11 @@ function wholeTaskView(node: TaskReader, task: Task): View<typeof taskAnswer> {
     blocks: blocks.length === 0 ? undefined : blocks,
     failedBefore: failed.length === 0 ? undefined : failed,
     behind: task.state === 'pending' && task.notBeforeTs <= ts ? state.tasks.pending.countBefore(task, maxBehind) : undefined,
-  } satisfies Partial<View<typeof taskAnswer>>);
+  } satisfies Partial<ViewOf<typeof taskAnswer>>);
 }
 
 /** One task from the state or the history, for HTTP and the stream alike. @throws QuorateError `unknown_task` */
-export async function taskRecord(node: TaskReader, id: string, bounds: TokenBounds): Promise<View<typeof taskAnswer>> {
+export async function taskRecord(node: TaskReader, id: string, bounds: TokenBounds): Promise<ViewOf<typeof taskAnswer>> {
   const { task, isArchived, gaps } = await findTask(node, id, bounds);
   if (!isArchived) return wholeTaskView(node, task);
   const spent = await archivedUsage(node, task, bounds);

@@ -1,7 +1,7 @@
 import type { agentAnswer } from '../contract/answers/agents.ts';
 import type { claimedAnswer } from '../contract/answers/claims.ts';
 import type { taskAnswer } from '../contract/answers/tasks.ts';
-import type { View } from '../contract/view.ts';
+import type { ViewOf } from '../contract/view.ts';
 import { taskId } from '../core/ids.ts';
 import { hasInstructions, type Instructions } from '../core/instructions.ts';
 import { weightOfJson } from '../core/json-text.ts';
@@ -35,7 +35,7 @@ export function dateOf(ts: number | undefined): string | undefined {
 export const amountsView = (amounts: Amounts): Record<string, number> =>
   Object.fromEntries([...amounts].map(([unit, amount]) => [unit, amount / 1e6]));
 
-export function instructionsView(given: Instructions | undefined): Pick<View<typeof taskAnswer>, keyof Instructions> | undefined {
+export function instructionsView(given: Instructions | undefined): Pick<ViewOf<typeof taskAnswer>, keyof Instructions> | undefined {
   if (!hasInstructions(given)) return undefined;
   // The state accepts only an object.
   const schema = given?.answerSchema && shownJson(given.answerSchema);
@@ -46,7 +46,7 @@ export function instructionsView(given: Instructions | undefined): Pick<View<typ
 const plainOptions = clientOptions.filter((name) => name !== 'prompt' && name !== 'answerSchema');
 
 /** A task in the form that the HTTP contract defines; absent fields are omitted. */
-export function taskView(node: Viewer, task: Task): View<typeof taskAnswer> {
+export function taskView(node: Viewer, task: Task): ViewOf<typeof taskAnswer> {
   const { id, type, state, attempt, fence, agent, error, requires, swarm } = task;
   const { priority, maxAttempts, leaseMs, backoff, createdIndex, checkpoint, history } = task;
   const { approval, usage, asked } = task.extras ?? {};
@@ -102,7 +102,7 @@ export function taskView(node: Viewer, task: Task): View<typeof taskAnswer> {
   };
 }
 
-function answersView(race: Task): View<typeof taskAnswer>['answers'] {
+function answersView(race: Task): ViewOf<typeof taskAnswer>['answers'] {
   return race.extras?.runners?.map((runner, at) => {
     const { agent, result, error = 'the cluster had no room for its outcome' } = logbookOf(race).ends.find(({ id }) => id === runner) ?? {};
     return {
@@ -115,7 +115,7 @@ function answersView(race: Task): View<typeof taskAnswer>['answers'] {
 }
 
 /** A task as its agent gets it. */
-export const handedView = ({ payload, after, prompt, answerSchema, ...task }: HandedTask): View<typeof claimedAnswer> => ({
+export const handedView = ({ payload, after, prompt, answerSchema, ...task }: HandedTask): ViewOf<typeof claimedAnswer> => ({
   ...task,
   ...instructionsView({ prompt, answerSchema }),
   payload: shownJson(payload),
@@ -126,7 +126,7 @@ export const handedView = ({ payload, after, prompt, answerSchema, ...task }: Ha
   })),
 });
 
-function breakerView(state: ClusterState, agent: AgentView['agent'], ts: number): View<typeof agentAnswer>['breaker'] {
+function breakerView(state: ClusterState, agent: AgentView['agent'], ts: number): ViewOf<typeof agentAnswer>['breaker'] {
   if (agent.breaker === undefined) return undefined;
   const { failures, trialTs, lastTask } = agent.breaker;
   if (trialTs === undefined) return { state: 'closed', failures };
@@ -142,7 +142,7 @@ function breakerView(state: ClusterState, agent: AgentView['agent'], ts: number)
 export function agentView(
   node: Viewer,
   { agent, status, lastSeenMs, heardBy, values, report, reportedMs, evidence }: AgentView,
-): View<typeof agentAnswer> {
+): ViewOf<typeof agentAnswer> {
   const { id, generation, capabilities, swarms, load, role, group, concurrency, weight, labels, ttlMs } = agent;
   const rest = restAt(node.state(), agent, node.logTs());
   return {
@@ -178,7 +178,7 @@ export function agentView(
   };
 }
 
-function evidenceView({ noticedBy, measure, silenceMs, boundMs, patience, ageMs }: EvidenceView): View<typeof agentAnswer>['evidence'] {
+function evidenceView({ noticedBy, measure, silenceMs, boundMs, patience, ageMs }: EvidenceView): ViewOf<typeof agentAnswer>['evidence'] {
   return {
     noticedBy: noticedBy ?? null,
     measure,

@@ -10,7 +10,7 @@ type Sendable<T> = unknown extends T
       : T;
 
 /** The body that a schema of the contract describes. It is the return type of a view. */
-export type View<Schema> = Schema extends z.ZodType ? Sendable<z.output<Schema>> : unknown;
+export type ViewOf<Schema> = Schema extends z.ZodType ? Sendable<z.output<Schema>> : unknown;
 
 /** One of the `items` of such a body. */
-export type Listed<Schema> = View<Schema> extends { readonly items: readonly (infer Item)[] } ? Item : never;
+export type Listed<Schema> = ViewOf<Schema> extends { readonly items: readonly (infer Item)[] } ? Item : never;

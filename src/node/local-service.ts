@@ -45,7 +45,7 @@ import type {
   AgentView,
   AnsweredRequest,
   Health,
-  AgentCommand,
+  BeatCommand,
   BeatAnswer,
   BeatOptions,
   CallListener,
@@ -370,7 +370,7 @@ export class LocalService implements NodeService {
     // Messages wait under the name, which an agent of other swarms may have had before, or may have by now.
     const known = this.#replica.state.registry.get(agent);
     const waiting = known?.generation === generation ? this.#parts.broadcasts.take(agent, options.hasRoom) : [];
-    const messages = waiting.flatMap((each): readonly AgentCommand[] => {
+    const messages = waiting.flatMap((each): readonly BeatCommand[] => {
       const group = groupAt(each.swarm);
       if (group === undefined) return known?.swarms.includes(each.swarm) === true ? [each] : [];
       return group === known?.group ? stateCommandsOf(group, each.message) : [];
@@ -595,7 +595,7 @@ export class LocalService implements NodeService {
 }
 
 /** The command that passes a seat's state on to a standby; none if the message is no such state. */
-function stateCommandsOf(group: string, message: unknown): readonly AgentCommand[] {
+function stateCommandsOf(group: string, message: unknown): readonly BeatCommand[] {
   const { fence, seq, data } = isObject(message) ? message : {};
   return typeof fence === 'number' && typeof seq === 'number' ? [{ type: 'state', group, fence, seq, data }] : [];
 }

@@ -1,5 +1,5 @@
 import type { heartbeatAnswer } from '../contract/answers/agents.ts';
-import type { View } from '../contract/view.ts';
+import type { ViewOf } from '../contract/view.ts';
 import type { AgentValues, ValueChanges } from '../core/agent-values.ts';
 import type { Cell } from '../core/cell.ts';
 import type { Answer } from '../core/errors.ts';
@@ -169,11 +169,11 @@ export interface BeatOptions extends RequestBounds {
   readonly hasRoom?: () => boolean;
 }
 
-export type AgentCommand = View<typeof heartbeatAnswer>['commands'][number];
+export type BeatCommand = ViewOf<typeof heartbeatAnswer>['commands'][number];
 
 export interface BeatAnswer {
   readonly ttlMs: number;
-  readonly commands: readonly AgentCommand[];
+  readonly commands: readonly BeatCommand[];
   readonly seat?: SeatView;
   /** Set while the agent is drained. After `withinMs` it must return what it still holds. */
   readonly drain?: { readonly withinMs: number | undefined };

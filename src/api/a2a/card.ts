@@ -1,5 +1,5 @@
 import type { cardAnswer } from '../../contract/answers/a2a.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
 import type { NodeService } from '../../node/service.ts';
 
@@ -19,7 +19,7 @@ const security = {
 };
 
 /** One card for the whole cluster, from this node's state. It needs no token, so it names no agent. */
-export function agentCard(node: NodeService, origin: string, asksTokens: boolean): View<typeof cardAnswer> {
+export function agentCard(node: NodeService, origin: string, asksTokens: boolean): ViewOf<typeof cardAnswer> {
   const capabilities: string[] = [];
   for (const capability of node.state().registry.upCapabilities()) if (capabilities.push(capability) === maxSkills) break;
   const skills = withoutBuiltIn(capabilities)

@@ -1,5 +1,5 @@
 import type { rpcAnswer } from '../../contract/answers/a2a.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 
 /** The errors of JSON-RPC and of A2A, by the reason that the specification gives them. */
 const codes = {
@@ -23,7 +23,7 @@ export class A2aError extends Error {
     this.reason = reason;
   }
 
-  responseTo(id: string | number | null): View<typeof rpcAnswer> {
+  responseTo(id: string | number | null): ViewOf<typeof rpcAnswer> {
     const { reason, message } = this;
     const data = [{ '@type': 'type.googleapis.com/google.rpc.ErrorInfo', reason, domain: 'a2a-protocol.org' }];
     return { jsonrpc: '2.0', id, error: { code: codes[reason], message, data } };

@@ -1,6 +1,6 @@
 import type { batchAnswer } from '../../contract/answers/batches.ts';
 import { causeOf, withoutColours } from '../../contract/cause.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { hashedPart } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
@@ -29,7 +29,7 @@ export function batchNamed(node: Viewer, id: string): StoredBatch {
   throw new QuorateError(failure('not_found', `there is no batch ${id}`));
 }
 
-export function batchView(node: Viewer, batch: StoredBatch): View<typeof batchAnswer> {
+export function batchView(node: Viewer, batch: StoredBatch): ViewOf<typeof batchAnswer> {
   const { id, type, queue, input, submitted, counts } = batch;
   const state = stateOfBatch(batch);
   return {

@@ -1,6 +1,6 @@
 import type { changedRowsAnswer } from '../../contract/answers/batches.ts';
 import type { RowSelection } from '../../contract/requests/batches.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { type Failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import { isTemporaryCode } from '../../core/retry.ts';
@@ -30,7 +30,7 @@ export async function cancelRows(
   id: string,
   selection: RowSelection,
   { read, check, submit }: RouteContext,
-): Promise<View<typeof changedRowsAnswer>> {
+): Promise<ViewOf<typeof changedRowsAnswer>> {
   const { cursor, queue, labels } = selection;
   await read('linearizable');
   check({ batch: batchNamed(node, id).id });

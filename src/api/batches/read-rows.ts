@@ -1,6 +1,6 @@
 import type { rowAnswer, rowsAnswer } from '../../contract/answers/batches.ts';
 import { exactCells } from '../../contract/exact-cells.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { jsonIn } from '../../core/parse-json.ts';
 import type { Gap } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -116,10 +116,10 @@ export async function pageOfRows(
   batch: StoredBatch,
   { state, search, cursor: after, limit, changes = false }: RowsQuery,
   caller: ReadBounds,
-): Promise<View<typeof rowsAnswer>> {
+): Promise<ViewOf<typeof rowsAnswer>> {
   const { rows, last, gaps } = await readRows(node, batch, { after, limit: (state ?? search) === undefined ? limit : Infinity }, caller);
   const isWanted = rowTestOf({ state, search });
-  const items: View<typeof rowAnswer>[] = [];
+  const items: ViewOf<typeof rowAnswer>[] = [];
   let row = after;
   while (row < last && items.length < limit) {
     const task = rows.get(++row)?.task;
@@ -130,7 +130,7 @@ export async function pageOfRows(
   return { items, cursor: cursorAfter(row, batch), gaps: gapsView(gaps) };
 }
 
-function rowView(row: number, task: StoredTask): View<typeof rowAnswer> {
+function rowView(row: number, task: StoredTask): ViewOf<typeof rowAnswer> {
   const { id, state, attempt: attempts } = task;
   const spent = costOfRow(task);
   return {

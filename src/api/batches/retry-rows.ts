@@ -1,6 +1,6 @@
 import type { changedRowsAnswer } from '../../contract/answers/batches.ts';
 import type { RetryRowsRequest } from '../../contract/requests/batches.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { taskArgument, taskId } from '../../core/ids.ts';
 import { baseStep } from '../../core/source.ts';
@@ -38,7 +38,7 @@ export async function retryRows(
   id: string,
   request: RetryRowsRequest,
   context: RouteContext,
-): Promise<View<typeof changedRowsAnswer>> {
+): Promise<ViewOf<typeof changedRowsAnswer>> {
   const [{ states, row, from }, { submit }] = [request, context];
   const index = await beginningOf(node, ['retry', id, request], context);
   const [batch, isChosen, { version }] = [batchNamed(node, id), rowTestFor(request), node.state()];

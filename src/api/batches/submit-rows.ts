@@ -1,7 +1,7 @@
 import type { submittedRowsAnswer } from '../../contract/answers/batches.ts';
 import type { RowsRequest } from '../../contract/requests/batches.ts';
 import { checkTemplate, columnsOfPayload } from '../../contract/template.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
@@ -45,7 +45,7 @@ export async function submitRows(
   submitter: Submitter & { readonly node: NodeService },
   id: string,
   body: RowsRequest,
-): Promise<View<typeof submittedRowsAnswer>> {
+): Promise<ViewOf<typeof submittedRowsAnswer>> {
   const { node, submit } = submitter;
   const { task, columns, total, budget, reuse } = body;
   checkBatchId(node, id);

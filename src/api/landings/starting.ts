@@ -4,7 +4,7 @@ import { hasEndedUnconfirmed } from '../../contract/landing-end.ts';
 import type { LandingItem, LandingOrder, LandingRequest, startedLandingAnswer } from '../../contract/landing.ts';
 import { familyOf, idInFamily, isSamePlace, mayBeSame } from '../../contract/repository.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { defined } from '../../core/assert.ts';
 import { drawnId } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
@@ -48,7 +48,7 @@ export async function startLanding(
   node: NodeService,
   { batch, tasks, ...terms }: LandingRequest,
   context: RouteContext,
-): Promise<View<typeof startedLandingAnswer>> {
+): Promise<ViewOf<typeof startedLandingAnswer>> {
   const { version } = node.state();
   if (version < versionWith.landings) throw new QuorateError(upgradeNeeded('a landing', versionWith.landings, version));
   const chosen = new Map<string, Chosen>();

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import type { mcpAnswer, mcpAnswers } from '../../contract/answers/mcp.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { Room } from '../../intake/room.ts';
@@ -119,7 +119,7 @@ class McpResponse {
     this.#abort.abort();
   }
 
-  end(status: RpcError['status'], body: View<typeof mcpAnswer>): McpAnswer {
+  end(status: RpcError['status'], body: ViewOf<typeof mcpAnswer>): McpAnswer {
     const onSent = (): void => {
       if (!this.#isCancelled) for (const callback of this.#afterwards) callback();
     };

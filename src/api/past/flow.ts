@@ -1,5 +1,5 @@
 import type { flowAnswer } from '../../contract/answers/trees.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import type { TaskId } from '../../core/ids.ts';
 import { attemptIn, type PastAttempt, successorsGroup } from '../../tasks/history-records.ts';
 import type { TaskTable } from '../../tasks/task-table.ts';
@@ -7,7 +7,7 @@ import { byCreation, isTerminal, type Task } from '../../tasks/task.ts';
 import { dateOf } from '../views.ts';
 import type { TaskRecords } from './task-records.ts';
 
-type FlowAttempt = View<typeof flowAnswer>['tasks'][number]['attempts'][number];
+type FlowAttempt = ViewOf<typeof flowAnswer>['tasks'][number]['attempts'][number];
 
 /** As many as one request may submit. */
 export const maxFlowTasks = 1000;

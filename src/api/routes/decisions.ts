@@ -2,7 +2,7 @@ import { badGuardsAnswer, decisionsAnswer, epochAnswer } from '../../contract/an
 import { indexAnswer } from '../../contract/answers/general.ts';
 import { decisionBody, decisionsQuery } from '../../contract/requests/decisions.ts';
 import { noQuery, readQuery, viewQuery } from '../../contract/requests/general.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import type { NodeService } from '../../node/service.ts';
 import { indexHeader, route, type Route } from '../route.ts';
 import { checkedCertificate } from '../votes/checked-certificate.ts';
@@ -74,7 +74,7 @@ export const decisionRoutes = (node: NodeService): Route[] => [
   }),
 ];
 
-function epochView(node: NodeService): View<typeof epochAnswer> {
+function epochView(node: NodeService): ViewOf<typeof epochAnswer> {
   const { current, isGuarded } = node.guard;
   return {
     format: 'quorate-epochs/1',

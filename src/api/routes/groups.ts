@@ -2,7 +2,7 @@ import { groupAnswer, groupsAnswer } from '../../contract/answers/groups.ts';
 import { broadcastAnswer } from '../../contract/answers/swarms.ts';
 import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { checkpointBody, deltaBody, groupParams, moveBody } from '../../contract/requests/groups.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId } from '../../core/ids.ts';
 import { byText } from '../../core/text-order.ts';
@@ -106,7 +106,7 @@ const changed = (node: NodeService, name: string, result: CommandResult): Ok<typ
   body: groupView(node, seatOf(node, name)),
 });
 
-function groupView(node: NodeService, { group, holder, generation, fence, checkpoint }: Seat): View<typeof groupAnswer> {
+function groupView(node: NodeService, { group, holder, generation, fence, checkpoint }: Seat): ViewOf<typeof groupAnswer> {
   const members = [...node.state().registry.upIn(group)].slice(0, maxMembers).toSorted((a, b) => byText(a.id, b.id));
   return {
     name: group,

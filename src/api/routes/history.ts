@@ -12,7 +12,7 @@ import {
 } from '../../contract/history.ts';
 import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { taskId } from '../../core/ids.ts';
 import type { EndScan, EndVisitor, RecordVisitor } from '../../history/queries.ts';
 import { positionsIn } from '../../history/stretches.ts';
@@ -24,7 +24,7 @@ import { attemptView, endView, gapsView, wholeEndView } from '../history-views.t
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { dateOf, maxPageText, weightOfTask } from '../views.ts';
 
-type Past = View<typeof taskHistoryAnswer>;
+type Past = ViewOf<typeof taskHistoryAnswer>;
 
 export const historyRoutes = (node: NodeService): Route[] => [
   route({
@@ -120,8 +120,8 @@ const itemText = 1000;
 
 const weightOfEnd = (task: Task, full: boolean): number => itemText + (full ? weightOfTask(task) + errorLength(task) : needsLength(task));
 
-async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bounds: TokenBounds): Promise<View<typeof endsAnswer>> {
-  const items: View<typeof endAnswer>[] = [];
+async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bounds: TokenBounds): Promise<ViewOf<typeof endsAnswer>> {
+  const items: ViewOf<typeof endAnswer>[] = [];
   let [weight, last] = [0, 0];
   const take: EndVisitor = (end, isRetried) => {
     weight += weightOfEnd(end.task, scan.full);
@@ -163,7 +163,7 @@ async function pastOf(node: NodeService, id: string, bounds: TokenBounds): Promi
   return { id, ends, attempts, files, isCut: cursor === undefined ? undefined : true, gaps: gapsView(gaps) };
 }
 
-async function settingsOf(node: NodeService, bounds: TokenBounds): Promise<View<typeof historySettingsAnswer>> {
+async function settingsOf(node: NodeService, bounds: TokenBounds): Promise<ViewOf<typeof historySettingsAnswer>> {
   const { covered, gaps, cutTs, ...rest } = await node.history.report(bounds);
   const { keepMs, floorTs, fromIndex, erasures } = node.state().history;
   const status = {

@@ -4,7 +4,7 @@ import { answerParts } from '../../contract/answers/parts.ts';
 import { noQuery } from '../../contract/requests/general.ts';
 import { keyListQuery, keyQuery } from '../../contract/requests/keys.ts';
 import { endQuery, lockParams, ticketBody, ticketParams, turnQuery } from '../../contract/requests/locks.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
@@ -148,7 +148,7 @@ async function answerAtTurn(node: NodeService, renewed: Ticket, waitMs: number, 
   return { body: { ...standingView(ticket), expiresInMs: ttlMs } };
 }
 
-const standingView = ({ lock, fence }: Ticket): View<typeof standingAnswer> => ({
+const standingView = ({ lock, fence }: Ticket): ViewOf<typeof standingAnswer> => ({
   name: lock,
   state: fence === undefined ? 'waiting' : 'holding',
   fence,
@@ -158,19 +158,19 @@ const lengthOf = ({ tickets }: Lock): number =>
   tickets.reduce((sum, { owner = '', value = '' }) => sum + 100 + owner.length + value.length, 0);
 
 /** A holder that has ended shows no value, so that no reader takes it for the leader. */
-function waiterView({ owner, value, by, ttlMs, sinceTs, ended }: Ticket): View<typeof lockAnswer>['waiters'][number] {
+function waiterView({ owner, value, by, ttlMs, sinceTs, ended }: Ticket): ViewOf<typeof lockAnswer>['waiters'][number] {
   return { owner, value: ended === undefined ? value : undefined, token: by, ttlMs, since: dateOf(sinceTs) };
 }
 
 const isHolder = (ticket: Ticket): ticket is Ticket & { readonly fence: number } => ticket.fence !== undefined;
 
-function holderView(ticket: Ticket & { readonly fence: number }): View<typeof lockAnswer>['holders'][number] {
+function holderView(ticket: Ticket & { readonly fence: number }): ViewOf<typeof lockAnswer>['holders'][number] {
   const { fence, holdMs, ended } = ticket;
   const keptUntil = holdMs === undefined || ended === 'broken' ? undefined : dateOf(keptUntilTs(ticket));
   return { fence, ...waiterView(ticket), ended, keptUntil };
 }
 
-const lockView = ({ name, version, slots, tickets }: Lock): View<typeof lockAnswer> => ({
+const lockView = ({ name, version, slots, tickets }: Lock): ViewOf<typeof lockAnswer> => ({
   name,
   version,
   slots,

@@ -1,6 +1,6 @@
 import { notifierAnswer, notifierBody } from '../../contract/notifier.ts';
 import { noQuery, readQuery } from '../../contract/requests/general.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import type { NodeService } from '../../node/service.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { dateOf } from '../views.ts';
@@ -45,7 +45,7 @@ export const notifierRoutes = (node: NodeService): Route[] => [
   }),
 ];
 
-function notifierView(node: NodeService): View<typeof notifierAnswer> {
+function notifierView(node: NodeService): ViewOf<typeof notifierAnswer> {
   const { setup } = node.state().notifier;
   if (setup === undefined) return { state: 'off' };
   const { kind, url, stalledAfterMs, deliveredTs, failure } = setup;

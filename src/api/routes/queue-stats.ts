@@ -2,7 +2,7 @@ import type * as z from 'zod';
 import { allQueueStatsAnswer, queueStatsAnswer } from '../../contract/answers/queue-stats.ts';
 import { pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { queueParams } from '../../contract/requests/queues.ts';
-import type { Listed, View } from '../../contract/view.ts';
+import type { Listed, ViewOf } from '../../contract/view.ts';
 import type { NodeService } from '../../node/service.ts';
 import { boundsMs, type Durations, Figures } from '../../tasks/figures.ts';
 import { route, type Route } from '../route.ts';
@@ -73,7 +73,7 @@ function totalsOf(node: NodeService, queues: readonly { readonly name: string }[
   return totals.toReversed().map(({ ts: minuteTs, ...sums }) => ({ at: new Date(minuteTs).toISOString(), ...sums }));
 }
 
-function sharedOf(node: NodeService): Pick<View<typeof queueStatsAnswer>, 'boundsMs' | 'breakersOpen' | 'ruleCache'> {
+function sharedOf(node: NodeService): Pick<ViewOf<typeof queueStatsAnswer>, 'boundsMs' | 'breakersOpen' | 'ruleCache'> {
   const { registry, rules } = node.state();
   return { boundsMs, breakersOpen: registry.broken, ruleCache: rules.lookups };
 }
@@ -86,11 +86,11 @@ function viewOf({
   breakersOpened,
   outages,
   mostWaiting,
-}: Figures): Omit<View<typeof queueStatsAnswer>['minutes'][number], 'at'> {
+}: Figures): Omit<ViewOf<typeof queueStatsAnswer>['minutes'][number], 'at'> {
   return { submitted, waited: durationsView(waited), ran: durationsView(ran), ends, breakersOpened, outages, mostWaiting };
 }
 
-function durationsView(all: Durations): View<typeof queueStatsAnswer>['waited'] {
+function durationsView(all: Durations): ViewOf<typeof queueStatsAnswer>['waited'] {
   const { count, sumMs, maxMs, counts } = all;
   return { count, sumMs, maxMs, p50Ms: all.quantileMs(0.5), p99Ms: all.quantileMs(0.99), counts };
 }

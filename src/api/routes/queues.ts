@@ -3,7 +3,7 @@ import { routesAnswer, routeTestAnswer } from '../../contract/answers/routes.ts'
 import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { queueBody, queueParams } from '../../contract/requests/queues.ts';
 import { routesBody, routeTestBody } from '../../contract/requests/routes.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import { routeOf } from '../../state/admission.ts';
@@ -146,7 +146,7 @@ export function queueNamed(node: Pick<NodeService, 'state'>, name: string): Queu
 
 const rateView = (rate: Rate | undefined) => rate && { ...rate, burst: burstOf(rate) };
 
-function queueView(node: NodeService, queue: Queue): View<typeof queueAnswer> {
+function queueView(node: NodeService, queue: Queue): ViewOf<typeof queueAnswer> {
   const [state, ts] = [node.state(), node.logTs()];
   const { name, settings, pause, level } = queue;
   const { budget } = settings;

@@ -5,7 +5,7 @@ import { reservationAnswer, reservedAnswer } from '../../contract/answers/reserv
 import { noQuery } from '../../contract/requests/general.ts';
 import { requestParts } from '../../contract/requests/parts.ts';
 import { reserveBody } from '../../contract/requests/reservations.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -87,8 +87,8 @@ export const reservationRoutes = (node: NodeService): Route[] => [
 /** The wanted patterns that the agent has now, and those that others keep it from. */
 function standingOf(node: NodeService, { agent, generation, paths, isShared }: CommandOf<'ReservePaths'>) {
   const { reservations, registry } = node.state();
-  const granted: View<typeof reservationAnswer>[] = [];
-  const held: View<typeof reservedAnswer>['held'][number][] = [];
+  const granted: ViewOf<typeof reservationAnswer>[] = [];
+  const held: ViewOf<typeof reservedAnswer>['held'][number][] = [];
   for (const path of new Set(paths)) {
     const own = registry.get(agent)?.generation === generation ? reservations.of(agent).get(path) : undefined;
     const other = own?.isShared === isShared ? undefined : reservations.conflictOf({ agent, path, isShared });

@@ -2,7 +2,7 @@ import { indexAnswer } from '../../contract/answers/general.ts';
 import { scheduleAnswer, schedulesAnswer } from '../../contract/answers/schedules.ts';
 import { emptyBody, noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { scheduleBody, scheduleParams } from '../../contract/requests/schedules.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { instructionsLength } from '../../core/instructions.ts';
 import { weightOfJson } from '../../core/json-text.ts';
@@ -125,7 +125,7 @@ function scheduleNamed(node: NodeService, name: string): Schedule {
   return schedule;
 }
 
-function scheduleView({ tasks, nextTs, paused, ...schedule }: Schedule): View<typeof scheduleAnswer> {
+function scheduleView({ tasks, nextTs, paused, ...schedule }: Schedule): ViewOf<typeof scheduleAnswer> {
   const [task] = tasks.map(({ task: _id, digest: _digest, own = [], options, payload, ...fields }) => {
     // These get the values of their queue.
     const leftOut = queuedFields.filter((field) => !own.includes(field) && hasDefault(fields, field)).map((field) => [field, undefined]);

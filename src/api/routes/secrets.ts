@@ -3,7 +3,7 @@ import { sealKeysAnswer, secretAnswer, secretsAnswer, writtenSecretAnswer } from
 import { idParams } from '../../contract/requests/agents.ts';
 import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { secretBody } from '../../contract/requests/secrets.ts';
-import type { Listed, View } from '../../contract/view.ts';
+import type { Listed, ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import { isPlain, type PlainSecret, type SealedSecret, type Secret } from '../../state/secrets.ts';
@@ -88,7 +88,7 @@ export const secretRoutes = (node: NodeService): Route[] => [
   }),
 ];
 
-const sealedView = ({ name, version, after, value, openings }: SealedSecret): View<typeof secretAnswer> => ({
+const sealedView = ({ name, version, after, value, openings }: SealedSecret): ViewOf<typeof secretAnswer> => ({
   name,
   version,
   after,
@@ -97,7 +97,7 @@ const sealedView = ({ name, version, after, value, openings }: SealedSecret): Vi
 });
 
 /** @throws QuorateError with the vote that unlocks it, while it is locked. */
-function unlocked({ name, value, version, unlockedUntilTs }: PlainSecret): View<typeof secretAnswer> {
+function unlocked({ name, value, version, unlockedUntilTs }: PlainSecret): ViewOf<typeof secretAnswer> {
   // Also by this node's clock, because a leader can hold back the log's time.
   if (unlockedUntilTs !== undefined && Date.now() < unlockedUntilTs)
     return { name, value, version, unlockedUntil: new Date(unlockedUntilTs).toISOString() };

@@ -19,7 +19,7 @@ import {
   taskCheckpointBody,
   waitBody,
 } from '../../contract/steps.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type TaskId, taskId } from '../../core/ids.ts';
 import { childIdOf, stepKeyOf, stepLimits, stepsCapability } from '../../core/steps.ts';
@@ -262,7 +262,7 @@ async function inputOf(node: NodeService, task: Task, id: TaskId, bounds: TokenB
 }
 
 /** Only the history has the steps of a task that has succeeded. @throws QuorateError if it doesn't. */
-async function anyStepsOf(node: NodeService, id: string, bounds: TokenBounds): Promise<View<typeof stepsAnswer>> {
+async function anyStepsOf(node: NodeService, id: string, bounds: TokenBounds): Promise<ViewOf<typeof stepsAnswer>> {
   const { task, isArchived, gaps } = await findTask(node, id, bounds);
   if (isArchived || task.state !== 'succeeded' || !task.requires.includes(stepsCapability))
     return { ...wholeStepsView(node, task), gaps: gapsView(gaps) };

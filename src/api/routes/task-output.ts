@@ -1,7 +1,7 @@
 import { outputAnswer } from '../../contract/answers/task-output.ts';
 import { outputQuery } from '../../contract/requests/task-output.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxOutputBytes, maxOutputHeadBytes } from '../../state/bounds.ts';
 import type { HistoryRecord } from '../../tasks/history-records.ts';
@@ -90,7 +90,7 @@ class OutputReading {
     }
   }
 
-  view(): Pick<View<typeof outputAnswer>, 'offset' | 'end' | 'text' | 'earlier'> {
+  view(): Pick<ViewOf<typeof outputAnswer>, 'offset' | 'end' | 'text' | 'earlier'> {
     const parts = this.#output
       .piecesFrom(this.#from)
       .map((each) => ({ offset: each.offset, end: offsetAfter(each), text: textOfPiece(each) }));

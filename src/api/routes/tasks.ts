@@ -22,7 +22,7 @@ import {
   tasksBody,
   tasksQuery,
 } from '../../contract/requests/tasks.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
 import { baseStep } from '../../core/source.ts';
@@ -264,7 +264,7 @@ function renewedAnswer(
   node: NodeService,
   task: TaskId,
   fence: number,
-  body: View<typeof taskHeartbeatAnswer>,
+  body: ViewOf<typeof taskHeartbeatAnswer>,
 ): Ok<typeof taskHeartbeatAnswer> {
   const answer: Ok<typeof taskHeartbeatAnswer> = { body, again: () => node.taskHeartbeat(task, fence, {}).then(() => answer) };
   return answer;

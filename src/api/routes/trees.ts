@@ -1,7 +1,7 @@
 import { flowAnswer, treeAnswer, treeTitleLength } from '../../contract/answers/trees.ts';
 import { readQuery } from '../../contract/requests/general.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -55,7 +55,7 @@ export const treeRoutes = (node: NodeService): Route[] => [
       const { task: root } = await findTask(node, id, { signal, by });
       const records = new TaskRecords(node, { signal, by, turn });
       const flow = await new FlowSearch(node.state().tasks, records).around(root);
-      const tasks: View<typeof flowAnswer>['tasks'][number][] = [];
+      const tasks: ViewOf<typeof flowAnswer>['tasks'][number][] = [];
       for (const task of flow.tasks) {
         const times = { createdAt: dateOf(task.createdTs), endedAt: dateOf(task.endedTs) };
         tasks.push({ ...viewOf(task, undefined), ...times, attempts: await attemptsView(task, records) });

@@ -2,7 +2,7 @@ import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
 import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../../contract/answers/votes.ts';
 import { noQuery, viewQuery } from '../../contract/requests/general.ts';
 import { ballotBody, type VoteBody, voteParams, voteQuery, votesBody, votesQuery } from '../../contract/requests/votes.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isObject } from '../../core/object-of.ts';
 import type { NodeService, VoteService } from '../../node/service.ts';
@@ -216,7 +216,7 @@ function known(votes: VoteService, id: string): VoteView {
   return view;
 }
 
-function viewOf(votes: VoteService, id: string): View<typeof voteAnswer> {
+function viewOf(votes: VoteService, id: string): ViewOf<typeof voteAnswer> {
   const view = known(votes, id);
   const { certificate: _certificate, ...rest } = view;
   const document = documentOf(votes, view);

@@ -1,6 +1,6 @@
 import { watchAnswer } from '../../contract/answers/keys.ts';
 import { watchQuery } from '../../contract/requests/keys.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { clusterTag } from '../../node/members/genesis.ts';
 import type { NodeService, WatchPage, WatchPageLimits, WatchPosition } from '../../node/service.ts';
@@ -21,9 +21,9 @@ function positionIn(cursor: string, cluster: number): WatchPosition | undefined 
 }
 
 /** Bytes, because a text would be encoded again for each watcher. */
-const encoded = new WeakMap<WatchPage, Encoded<View<typeof watchAnswer>>>();
+const encoded = new WeakMap<WatchPage, Encoded<ViewOf<typeof watchAnswer>>>();
 
-function bytesOf(page: WatchPage, cluster: number): Encoded<View<typeof watchAnswer>> {
+function bytesOf(page: WatchPage, cluster: number): Encoded<ViewOf<typeof watchAnswer>> {
   const { reset, changes, mark, next } = page;
   const bytes = encoded.get(page) ?? jsonBytes({ reset, changes, mark, cursor: cursorOf(cluster, next) });
   encoded.set(page, bytes);

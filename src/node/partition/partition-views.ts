@@ -1,5 +1,5 @@
 import type { splitsAnswer } from '../../contract/answers/partition.ts';
-import type { View } from '../../contract/view.ts';
+import type { ViewOf } from '../../contract/view.ts';
 import { isName, type NodeId, nodeId } from '../../core/ids.ts';
 import type { LinkEvidence, LinkState } from '../../detector/link-watch.ts';
 import type { SplitClass } from '../../partition/classify.ts';
@@ -107,7 +107,7 @@ function namedConflict({ key, winnerDot, losers }: HealReport['gossip']['conflic
   return { key, winnerDot: named(winnerDot), losers: losers.map(named) };
 }
 
-export type SplitView = View<typeof splitsAnswer>['items'][number];
+export type SplitView = ViewOf<typeof splitsAnswer>['items'][number];
 
 function namedHappening(happening: Split['happenings'][number], nameOf: NameOf): SplitView['happenings'][number] {
   if (happening.kind === 'state' || happening.kind === 'requeue') return happening;

@@ -8,7 +8,7 @@ import { failure, type FailureCode, QuorateError } from '../../../src/core/error
 import { type AgentId, nodeId } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
 import { CellBook } from '../../../src/node/members/cell-book.ts';
-import type { AgentCommand, Interruption, NodeStatus } from '../../../src/node/service.ts';
+import type { BeatCommand, Interruption, NodeStatus } from '../../../src/node/service.ts';
 import { waitUntil } from '../../../src/node/waits.ts';
 import { LockDesk } from '../../../src/node/work/lock-desk.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
@@ -84,7 +84,7 @@ export class MemoryCluster implements Surroundings {
   bytesPerMs = Infinity;
   #logFreeMs = 0;
   readonly #listeners = new Set<(events: readonly StateEvent[]) => void>();
-  readonly #messages: AgentCommand[] = [];
+  readonly #messages: BeatCommand[] = [];
   readonly #calls = new Set<() => void>();
   readonly #queue = new EventQueue();
   #ids = 0;
