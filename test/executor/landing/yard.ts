@@ -20,7 +20,7 @@ import type { Repository } from '../../../src/executor/git/repository.ts';
 import { LandingLink } from '../../../src/executor/landing/landing-link.ts';
 import { isTerminal } from '../../../src/tasks/task.ts';
 import { run } from '../../support/processes/run.ts';
-import { posting } from '../../support/polling.ts';
+import { posting, until } from '../../support/polling.ts';
 import { Shop } from '../../support/executor/shop.ts';
 import { Author, type HandIn } from './author.ts';
 
@@ -128,7 +128,11 @@ export class Yard {
     shop.git(this.#home, 'branch', 'release', 'main');
     this.#repository = await openRepository(shop.first, { push }, shop.env);
     const driver = shellDriver({ command: 'false' });
-    const executor = await createExecutor({ client, driver, folder: shop.first, env: shop.env, worktree: { push, check } });
+    const lines: string[] = [];
+    const log = (line: string) => void lines.push(line);
+    const executor = await createExecutor({ client, driver, folder: shop.first, env: shop.env, log, worktree: { push, check } });
+    // A fetch fails while git adds the worktree of this first check.
+    await until('the check of the base', () => lines.find((line) => line.includes('passes --check')));
     const lander = createWorker({
       client,
       agent: { id: `lander-of-${this.#name}`, capabilities: [...executor.capabilities], concurrency: 1 },
