@@ -14,15 +14,17 @@ import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { taskId } from '../../core/ids.ts';
+import { hasInstructions, type Instructions, instructionsLength } from '../../core/instructions.ts';
 import type { EndScan, EndVisitor, RecordVisitor } from '../../history/queries.ts';
 import { positionsIn } from '../../history/stretches.ts';
 import type { NodeService, TokenBounds } from '../../node/service.ts';
 import { attemptIn, type HistoryRecord } from '../../tasks/history-records.ts';
+import { instructionsOf } from '../../tasks/instructions.ts';
 import { errorLength, needsLength, type Task } from '../../tasks/task.ts';
 import { absenceOfTask } from '../find-task.ts';
 import { attemptView, endView, gapsView, wholeEndView } from '../history-views.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
-import { dateOf, maxPageText, weightOfTask } from '../views.ts';
+import { dateOf, instructionsView, maxPageText, weightOfTask } from '../views.ts';
 
 type Past = ViewOf<typeof taskHistoryAnswer>;
 
@@ -138,6 +140,10 @@ async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bound
 /** The last piece of a file stands for it. */
 const isListed = (record: HistoryRecord): boolean => record.kind !== 'output' && (record.kind !== 'file' || record.sha256 !== undefined);
 
+/** The prompt and schema that a batch keeps for its row. The replay of an export needs them; lists leave them out. */
+const batchInstructions = (node: NodeService, task: Task): Instructions | undefined =>
+  hasInstructions(task.extras) ? undefined : instructionsOf(node.state(), task);
+
 async function pastOf(node: NodeService, id: string, bounds: TokenBounds): Promise<Past> {
   const ends: Past['ends'][number][] = [];
   const attempts: Past['attempts'][number][] = [];
@@ -147,14 +153,18 @@ async function pastOf(node: NodeService, id: string, bounds: TokenBounds): Promi
   const take: RecordVisitor = (record) => {
     const attempt = attemptIn(record);
     if (attempt !== undefined) attempts.unshift(attemptView(record, attempt));
+    const instructions = record.kind === 'end' ? batchInstructions(node, record.task) : undefined;
     if (record.kind === 'retried') retriedEnds.add(record.endedTs);
-    else if (record.kind === 'end') ends.unshift(wholeEndView(node, record, retriedEnds.has(record.ts)));
+    else if (record.kind === 'end')
+      ends.unshift({ ...wholeEndView(node, record, retriedEnds.has(record.ts)), ...instructionsView(instructions) });
     else if (record.kind === 'file' && record.sha256 !== undefined) {
       const { createdIndex, fence, name, offset, length, sha256, ts } = record;
       files.unshift({ createdIndex, fence, name, bytes: offset + length, sha256, attachedAt: dateOf(ts) });
     }
     weight +=
-      (record.kind === 'end' ? weightOfEnd(record.task, true) : itemText) + (attempt?.error?.length ?? 0) + (attempt?.stack?.length ?? 0);
+      (record.kind === 'end' ? weightOfEnd(record.task, true) + instructionsLength(instructions) : itemText) +
+      (attempt?.error?.length ?? 0) +
+      (attempt?.stack?.length ?? 0);
     return weight < maxPageText ? 'next' : 'stop';
   };
   const { cursor, gaps } = await node.history.lookup({ key: id, order: 'newest', full: true, where: isListed }, take, bounds);

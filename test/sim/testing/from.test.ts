@@ -92,6 +92,21 @@ describe('quorate/testing from an exported task', () => {
     expect(seen[1]).to.deep.nested.include({ 'task.prompt': 'Rate 1', 'context.hasTimeout': true });
   });
 
+  it('gives a row the prompt that its batch keeps @slow', async () => {
+    let exported = '';
+    await simulate(small, async ({ client, worker, settle }) => {
+      worker().onTask('rate', () => Promise.reject(new FatalTaskError('a bug')));
+      await client.batches.submit('b', { type: 'rate', prompt: 'Rate {{n}}' }, [{ n: 1 }]);
+      await settle();
+      exported = linesOf(...(await client.history.get('b-1')).ends);
+    });
+
+    await simulate({ ...small, from: fileWith(exported) }, async ({ client, worker }) => {
+      worker().onTask('rate', async ({ prompt }) => prompt);
+      expect((await client.tasks.result('b-1')).result).to.equal('Rate 1');
+    });
+  });
+
   it("saves all steps, although that takes longer than the task's attempt timeout @slow", () => {
     const steps = Array.from({ length: 200 }, (_, at) => ({ name: `s${at}`, kind: 'run', value: at }));
     const from = fileWith(linesOf({ ...plain, steps, attemptTimeoutMs: 100 }));
