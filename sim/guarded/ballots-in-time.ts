@@ -25,13 +25,15 @@ interface Part {
  */
 export class BallotsInTime {
   readonly #nowUs: () => number;
+  readonly #runsEarlierBuild: (node: NodeId) => boolean;
   readonly #mayForget: boolean;
   readonly #hasTrueClocks: boolean;
   /** By node and vote. */
   readonly #parts = new Map<string, Part>();
   readonly #cast = new Set<string>();
 
-  constructor({ steps }: Plan, nowUs: () => number) {
+  constructor({ steps }: Plan, nowUs: () => number, runsEarlierBuild: (node: NodeId) => boolean) {
+    this.#runsEarlierBuild = runsEarlierBuild;
     this.#nowUs = nowUs;
     this.#mayForget = steps.some(({ action }) => forgetting.has(action.kind));
     this.#hasTrueClocks = !steps.some(({ action }) => misleadingClocks.has(action.kind));
@@ -54,6 +56,8 @@ export class BallotsInTime {
     const name = `${node} ${id}`;
     if (this.#cast.has(name) || ballots.some((ballot) => ballot.node === node)) return;
     this.#cast.add(name);
+    // Releases before 1.4.0 take late ballots.
+    if (this.#runsEarlierBuild(node)) return;
     const check = (isInTime: boolean, when: string): void =>
       hold(isInTime, 'ballots-in-time', () => `${node} takes a ballot in vote ${id} ${when}`);
     check(leftMs !== 0, 'although it shows that the time is up');

@@ -6,6 +6,7 @@ import { isPartitionFrame } from '../../src/wire/partition.ts';
 import { StatusLies } from '../attacks/status-lies.ts';
 import { CertifiedOnly } from '../invariants/approvals.ts';
 import { isBetrayed } from '../plan/plan.ts';
+import { buildOf } from '../world/build.ts';
 import type { Machine } from '../world/machine.ts';
 import { foundingOf } from '../world/node-process.ts';
 import { simulatedKeys } from '../world/simulated-keys.ts';
@@ -37,7 +38,9 @@ export class GuardedWorld {
     const { ids, founding } = signers;
     const isAttacker = (id: NodeId): boolean => this.world.observer.attackers.has(id);
     const isLying = (id: NodeId): boolean => this.world.lying.has(id);
-    const voteChecker = new VoteChecker(isAttacker, new BallotsInTime(options.plan, () => this.world.queue.nowUs));
+    const runsEarlierBuild = (node: NodeId): boolean =>
+      this.world.machines.some(({ id, release }, index) => id === node && buildOf(index, release, options.earlier) === options.earlier);
+    const voteChecker = new VoteChecker(isAttacker, new BallotsInTime(options.plan, () => this.world.queue.nowUs, runsEarlierBuild));
     this.#voteChecker = voteChecker;
     if (!options.plan.steps.some(({ action }) => action.kind === 'restore')) this.#abstention = new ForgetfulMembersAbstain();
     this.world = new World({
