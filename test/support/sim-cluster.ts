@@ -5,8 +5,6 @@ import type { Replica } from '../../src/replica/replica.ts';
 /** A simulated cluster without faults that has elected its leader. Nodes count from 0. Time passes only on request. */
 export class SimCluster {
   readonly world: World;
-  /** The queue's own time stops at the last event, which may be earlier. */
-  #nowUs = 0;
 
   /** By default, three founders. */
   constructor(seed: number, plan: Partial<Plan> = {}) {
@@ -33,18 +31,16 @@ export class SimCluster {
   }
 
   passMs(ms: number): void {
-    this.#passUs(ms * 1000);
+    this.passUntil(() => false, ms);
   }
 
-  /** Passes time in steps of 10 µs until the condition holds, for at most `limitMs`. Returns the milliseconds that passed. */
+  /** Stops at the first event after which the condition holds, or after `limitMs`. Returns the milliseconds that passed. */
   passUntil(holds: () => boolean, limitMs = 60_000): number {
-    let passedUs = 0;
-    for (; passedUs < limitMs * 1000 && !holds(); passedUs += 10) this.#passUs(10);
-    return passedUs / 1000;
-  }
-
-  #passUs(us: number): void {
-    this.#nowUs = Math.max(this.#nowUs, this.world.queue.nowUs) + us;
-    this.world.runUntil(this.#nowUs);
+    const { queue } = this.world;
+    const fromUs = queue.nowUs;
+    // The queue's time is that of its last event.
+    queue.after(limitMs * 1000, () => {});
+    while (!holds() && this.world.step(fromUs + limitMs * 1000));
+    return (queue.nowUs - fromUs) / 1000;
   }
 }

@@ -40,7 +40,7 @@ const hidden = (host: string, ...args: readonly string[]): string[] => [
     const quorate = async (line: string): Promise<string> =>
       (await execute('unshare', hidden('home', executable, ...line.split(' ')), place)).stdout;
     const evaluate = async (file: string, code: string, options = place): Promise<string> => {
-      const script = `import('${import.meta.resolve(`../../src/${file}`)}').then(${code}).then(console.log)`;
+      const script = `import('${import.meta.resolve(`../../../src/${file}`)}').then(${code}).then(console.log)`;
       return (await execute('unshare', hidden('home', '--eval', script), options)).stdout.trim();
     };
 
