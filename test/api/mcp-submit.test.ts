@@ -10,7 +10,7 @@ describe('api: submit_work of MCP', () => {
     ];
     const ask = { write: (schema: z.ZodType) => Promise.resolve(schema.parse({ items })) };
 
-    const outcome = await submitWorkTool.run({ items: [{ id: 'x', type: 't' }, { type: 't' }] }, { ask } as never);
+    const outcome = await submitWorkTool.run({ items: [{ id: 'x', type: 't' }, { type: 't' }] }, { ask, trace: {} } as never);
 
     expect(outcome).to.include({ text: 'Submitted 1 piece of work. 1 refused, such as item 2: the queue is full.' });
   });
