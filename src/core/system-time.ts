@@ -43,12 +43,18 @@ export const systemClock: Clock = { monotonicMs: () => performance.now(), unixMs
 export function everyTick(ms: number, job: (lateMs: number) => void): () => void {
   let due: NodeJS.Immediate | undefined;
   let firedMs = performance.now();
+  const runDue = (lateMs: number): void => {
+    due = undefined;
+    job(lateMs);
+  };
   const timer = setInterval(() => {
+    // After slow timers this one may fire again, still before the sockets are read.
+    if (due !== undefined) return;
     const nowMs = performance.now();
     const lateMs = Math.max(0, nowMs - firedMs - ms);
     firedMs = nowMs;
     if (lateMs < ms / 4) job(lateMs);
-    else due = setImmediate(job, lateMs);
+    else due = setImmediate(runDue, lateMs);
   }, ms);
   return () => {
     clearInterval(timer);
