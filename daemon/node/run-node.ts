@@ -1,4 +1,3 @@
-import { channel } from 'node:diagnostics_channel';
 import { rm } from 'node:fs/promises';
 import type { Server } from 'node:http';
 import { availableParallelism, totalmem } from 'node:os';
@@ -37,7 +36,7 @@ import { type NodeKeys, shownKeys } from './keys.ts';
 import { createLogger, logLines } from './logger.ts';
 import { checkRecovered } from './new-cluster.ts';
 import { asOwner, deniedCodes, readKey } from './node-key.ts';
-import { startedChannel, type StartedNode } from './started.ts';
+import { noteStarted, noteStopped } from './started.ts';
 import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
 import { followTls, readTls } from './tls.ts';
@@ -234,18 +233,14 @@ async function serveClients(
   const api = await startApi(node.service, { ...where, ...names, ...parts, ...access }).catch((error: unknown) => {
     throw cannotListen(error, settings);
   });
-  channel(startedChannel).publish({ agents: () => node.service.state().registry.size } satisfies StartedNode);
-  if (tls === undefined) return api;
-  const endRenewals = followTls(
-    tls,
-    () => readTls(dataDir, settings),
-    (renewed) => api.renewTls(renewed),
-    parts.logger,
-  );
+  noteStarted({ agents: () => node.service.state().registry.size });
+  const readAgain = () => readTls(dataDir, settings);
+  const endRenewals = tls && followTls(tls, readAgain, (renewed) => api.renewTls(renewed), parts.logger);
   return {
     ...api,
     stop: () => {
-      endRenewals();
+      noteStopped();
+      endRenewals?.();
       return api.stop();
     },
   };
