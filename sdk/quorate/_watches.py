@@ -24,6 +24,8 @@ from ._timing import _SLICE, _now_with_sleep
 from ._typed_records import KeyRecord, LockRecord
 
 _STALE_AFTER = 10.0
+# A stale watch needs proofs that are younger than this. Otherwise it could be stale again a moment later.
+_CURRENT_WITHIN = _STALE_AFTER / 2
 _Listener = Callable[[], object]
 
 
@@ -127,7 +129,7 @@ class _Watch(Generic[_Change]):
         return list(item)
 
     def _tell(self) -> object:
-        is_stale = self._waited - min(self._proven) >= _STALE_AFTER
+        is_stale = self._waited - min(self._proven) >= (_CURRENT_WITHIN if self._is_stale else _STALE_AFTER)
         if is_stale == self._is_stale:
             return None
         self._is_stale = is_stale

@@ -109,6 +109,24 @@ def test_a_proof_that_has_waited_in_a_buffer_does_not_count() -> None:
     equal(told, ["1", "stale", "2", "current"])
 
 
+def test_a_proof_that_is_about_to_expire_does_not_make_a_watch_current() -> None:
+    program = """if True:
+        import threading, quorate
+        stale = threading.Event()
+        def feed():
+            stale.wait()
+            yield quorate._Proof(age=9)
+            yield ["old proof"]
+            yield quorate._Proof(age=0)
+            yield ["new proof"]
+        watch = quorate._Watch(quorate.Client()._nodes, "w", lambda _: [feed()], stale.set, lambda: print("current"))
+        changes = watch.changes(None)
+        print(next(changes))
+        print(next(changes))"""
+    told = subprocess.check_output([sys.executable, "-c", program], text=True)
+    equal(told.splitlines(), ["old proof", "current", "new proof"])
+
+
 def test_typed_records_are_dicts_with_the_fields_of_the_api() -> None:
     def declared(record: type) -> set[str]:
         names = (name for each in record.__mro__ for name in vars(each).get("__annotations__", []))

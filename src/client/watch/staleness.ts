@@ -1,6 +1,9 @@
 import type { TimeSource } from '../../core/awake-timer.ts';
 import { staleAfterMs } from '../../core/proofs.ts';
 
+/** A stale watch needs proofs that hold for longer than this. Otherwise it could be stale again a moment later. */
+const minLeftMs = staleAfterMs / 2;
+
 /** Says that all changes of a cell, up to `ageMs` ago, have come before it. */
 export class Proof {
   readonly cell: number;
@@ -25,8 +28,8 @@ export interface StaleListener {
 
 /**
  * The changes of a feed, without its proofs. The listener learns when a cell has given no proof for `staleAfterMs`, and
- * when all cells have given one again. Only the time in which the consumer waits counts, so a watch whose consumer is
- * busy or gone has no timer.
+ * when all cells have given a recent one. Only the time in which the consumer waits counts, so a watch whose consumer
+ * is busy or gone has no timer.
  */
 export async function* changesIn<Change>(
   open: () => Feed<Change> | Promise<Feed<Change>>,
@@ -85,7 +88,7 @@ class Staleness {
 
   onProof({ cell, ageMs }: Proof): void {
     this.#provenMs.set(cell, Math.max(this.#provenMs.get(cell) ?? 0, this.#clockMs - ageMs));
-    if (this.#state === 'current' || this.#leftMs <= 0) return;
+    if (this.#state === 'current' || this.#leftMs <= minLeftMs) return;
     this.#state = 'current';
     this.#listener.onCurrent();
   }

@@ -63,6 +63,16 @@ describe('client: the staleness of a watch', () => {
     expect(told).to.deep.equal(['stale at 10000', 'current at 20000', 'stale at 26000']);
   });
 
+  it("doesn't end with proofs that are about to expire", async () => {
+    const { told, changes, at } = twoCells();
+    void changes.next();
+
+    await at(11_900, new Proof(0, 9900), new Proof(1, 9900));
+    await at(12_100, new Proof(0), new Proof(1));
+
+    expect(told).to.deep.equal(['stale at 10000', 'current at 12100']);
+  });
+
   it("doesn't count the consumer's own time, and takes no change for a proof", async () => {
     const { told, timers, changes, at } = twoCells();
     const first = changes.next();
