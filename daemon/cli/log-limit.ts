@@ -1,7 +1,10 @@
 import { copyFileSync, statSync, truncateSync } from 'node:fs';
 
-/** Tells a background process the path of the log that its output goes to. */
-export const logVariable = 'QUORATE_BACKGROUND_LOG';
+/**
+ * Tells a background process the path of the log that its output goes to. The name doesn't begin with `QUORATE_`,
+ * because a node of an earlier release takes each such variable for a setting, and refuses unknown ones.
+ */
+export const logVariable = '_QUORATE_BACKGROUND_LOG';
 
 /** A longer log is moved to `log.1`. */
 const maxLogBytes = 16 * 2 ** 20;

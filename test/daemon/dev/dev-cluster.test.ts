@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { logVariable } from '../../../daemon/cli/log-limit.ts';
 import { DevCluster } from '../../../daemon/dev/dev-cluster.ts';
 import { run } from '../../support/processes/run.ts';
 import { freeRange } from '../../../daemon/node/addresses.ts';
@@ -21,7 +20,7 @@ describe('daemon: dev cluster @slow', () => {
 
   it('keeps settings of the environment from its nodes, which all would share', async () => {
     const daemon = join(folder, 'daemon.mjs');
-    writeFileSync(daemon, "console.log('settings:', Object.keys(process.env).filter((name) => name.startsWith('QUORATE_')).join());");
+    writeFileSync(daemon, "console.log('settings:', Object.keys(process.env).filter((name) => name.startsWith('QUORATE_')));");
     process.env['QUORATE_HTTP_PORT'] = '8800';
     const cluster = new DevCluster(join(folder, 'dev'), daemon, new AbortController().signal);
     const ports = { httpPort: await freeRange(1), peerPort: await freeRange(1) };
@@ -30,7 +29,7 @@ describe('daemon: dev cluster @slow', () => {
       .up({ nodes: 1, ...ports, guardMembership: undefined, startFlags: [], detach: true })
       .catch((why) => why);
 
-    expect(error).to.have.property('message', `node-1 ended: settings: ${logVariable}`);
+    expect(error).to.have.property('message', 'node-1 ended: settings: []');
   });
 
   it('starts an existing cluster with its own number of nodes', async () => {
