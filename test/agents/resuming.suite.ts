@@ -1,5 +1,5 @@
 import { execSync, spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
@@ -89,7 +89,11 @@ for (const tool of toolNames)
 
     it('begins a new session if the old one is gone', async () => {
       await interrupt('SIGKILL');
-      home = { ...homeFor(tool, model.url), cwd: home.cwd };
+      const fresh = homeFor(tool, model.url);
+      // Without its identity, the machine would count as another one, and the tool would not be asked to resume.
+      const identity = 'home/.local/state/quorate';
+      cpSync(join(home.root, identity), join(fresh.root, identity), { recursive: true });
+      home = { ...fresh, cwd: home.cwd };
 
       startWorker(last);
 
