@@ -1,4 +1,4 @@
-// A watch is *current* while it has proofs that no change has passed it by (docs/reference/watches.md).
+// A watch is *current* while it has proofs that it has missed no change (docs/reference/watches.md).
 
 /** The time between two proofs in a healthy cluster. */
 export const proofEveryMs = 2000;

@@ -134,7 +134,7 @@ function flawInRead(
   });
 }
 
-/** The clean-up tasks of a task are submitted newest first, and are due at once. Its logbook says which were. */
+/** A task's clean-ups are submitted newest first, and are due at once. The task's logbook lists those submitted. */
 export function cleanUpsRunInOrder(taskModel: TaskModel): WorkInvariant {
   const submitted = new Set<string>();
   return {

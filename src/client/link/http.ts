@@ -25,7 +25,7 @@ const resumeMs = 250;
 const maxLookMs = 5000;
 /** A timeout is divided among so many endpoints at most: a smaller share would be too short for any far node. */
 const maxShares = 10;
-/** Failures in a row that end a reader of events. For a minute, all nodes may be restarting. */
+/** How many consecutive failures end an event stream that has opened. For a minute, all nodes may be restarting. */
 const absences = 60_000 / resumeMs;
 /** Before a download begins, the node may have to write a snapshot of a large state. */
 const [downloadAnswerMs, downloadSilenceMs] = [120_000, 60_000];
