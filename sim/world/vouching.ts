@@ -13,13 +13,13 @@ const knowsVoter = (replica: Replica | undefined, node: NodeId): boolean =>
   replica !== undefined && isVoter(replica.raft.configuration, node);
 
 /**
- * True if a voter that the asker knows confirms the node as a voter. If all of those have been removed, an operator
- * names a member once the faults are over, as with `start --join` (docs/operations.md).
+ * True if a voter that the asker knows confirms the node as a voter. If each of those has been removed or has lost its
+ * log, an operator names a member once the faults are over, as with `start --join` (docs/operations.md).
  */
 export function isVouchedFor({ machines, observer, isHealed }: VouchingWorld, asker: Replica | undefined, node: NodeId): boolean {
-  if (machines.some(({ id, replica }) => knowsVoter(asker, id) && knowsVoter(replica, node))) return true;
+  const known = machines.filter(({ id }) => knowsVoter(asker, id));
+  if (known.some(({ replica }) => knowsVoter(replica, node))) return true;
   const newest = observer.agreed.newestConfigurations.at(-1);
-  return (
-    isHealed && newest !== undefined && isVoter(newest, node) && !members(newest).some((id) => id !== asker?.id && knowsVoter(asker, id))
-  );
+  if (!isHealed || newest === undefined || !isVoter(newest, node)) return false;
+  return known.every(({ id, replica }) => id === asker?.id || !members(newest).includes(id) || replica?.raft.status().lastIndex === 0);
 }
