@@ -1,9 +1,11 @@
 import { type ChildProcess, fork } from 'node:child_process';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '../../src/client/index.ts';
 import { Loops } from '../../daemon/bench/loops.ts';
 import { Writers } from '../../daemon/bench/writers.ts';
+import { messageOf } from '../../daemon/cli/errors.ts';
 import { readGenesis } from '../../daemon/node/genesis.ts';
 import { floods, realFloods } from '../../sim/attacks/floods.ts';
 import { post, until } from '../../test/support/polling.ts';
@@ -13,6 +15,7 @@ import { isAlive } from '../../test/support/processes/is-alive.ts';
 // Runs seven real nodes of which two flood the others, F of them, and prints what the honest ones still do:
 // `npm run test:floods -- [SECONDS] [FLOOD]`. Each flood is followed by a rest of the same length, with the same load:
 // writes and votes. Fails if a process ends, a pause is too long, or the floods take more than half of either.
+// It needs Linux.
 
 const honest = [1, 2, 3, 4, 5];
 const maxPauseMs = 200;
@@ -21,6 +24,7 @@ const [seconds = '60', only] = process.argv.slice(2);
 const names = Object.keys({ ...floods, ...realFloods }).filter((name) => only === undefined || name.includes(only));
 const phaseMs = (Number(seconds) * 1000) / (2 * names.length);
 
+process.env['NODE_OPTIONS'] = `--import ${new URL('pause-probe.js', import.meta.url).href}`;
 const cluster = await ProcessCluster.up(7, '--votes-auto-approve', 'load');
 const print = (...cells: readonly (string | number)[]): void => {
   const [first = '', ...rest] = cells.map(String);
@@ -45,6 +49,15 @@ const scrape = (name: string): Promise<number[]> =>
     }),
   );
 
+/** The longest pause of a node since the last call, in milliseconds. `pause-probe.ts` says what counts. */
+function takeLongestPause(node: number): Promise<number> {
+  if (!isAlive(cluster.pid(node))) throw new Error(`honest node ${node} has ended`);
+  const path = join(cluster.directory, `node-${node}.pause`);
+  rmSync(path, { force: true });
+  process.kill(cluster.pid(node), 'SIGUSR2');
+  return until(`the longest pause of node ${node}`, () => (existsSync(path) ? Number(readFileSync(path, 'utf8')) : undefined));
+}
+
 const load = new Writers(32);
 const loops = new Loops();
 const clients = honest.map((node) => createClient({ endpoints: [cluster.endpoints[node - 1] ?? ''], learnVoters: false }));
@@ -68,7 +81,6 @@ interface Measured {
 
 async function measure(ms: number): Promise<Measured> {
   const cpu = () => scrape('process_cpu_seconds_total');
-  await scrape('quorate_longest_pause_seconds');
   const [before, decidedBefore, sinceMs, used] = [load.acknowledged, decided, performance.now(), await cpu()];
   await new Promise((resolve) => setTimeout(resolve, ms));
   const perSecond = 1000 / (performance.now() - sinceMs);
@@ -77,7 +89,7 @@ async function measure(ms: number): Promise<Measured> {
     writes: Math.round((load.acknowledged - before) * perSecond),
     votes: Math.round(10 * (decided - decidedBefore) * perSecond) / 10,
     cpu: Math.round(100 * Math.max(...spent) * perSecond),
-    pause: Math.round(1000 * Math.max(...(await scrape('quorate_longest_pause_seconds')))),
+    pause: Math.round(Math.max(...(await Promise.all(honest.map(takeLongestPause))))),
   };
 }
 
@@ -115,13 +127,14 @@ try {
   const mean = (what: keyof Measured, phase: 0 | 1): number => all.reduce((sum, pair) => sum + pair[phase][what], 0) / all.length;
   const loads = ['writes', 'votes'] as const;
   print('mean', ...loads.flatMap((what) => [mean(what, 0).toFixed(1), mean(what, 1).toFixed(1)]));
-  const pauseMs = Math.max(...all.map(([{ pause }]) => pause));
-  print('longest pause in a flood, ms', pauseMs);
+  // The work that a flood leaves behind can fall into the rest.
+  const pauseMs = Math.max(...all.flat().map(({ pause }) => pause));
+  print('longest pause, ms', pauseMs);
   await loops.stop();
   for (const client of clients) client.close();
-  const ended = honest.filter((node) => !isAlive(cluster.pid(node)));
-  print('honest processes that ended', ended.length);
-  isEndured = ended.length === 0 && pauseMs <= maxPauseMs && loads.every((what) => mean(what, 0) > mean(what, 1) / 2);
+  isEndured = pauseMs <= maxPauseMs && loads.every((what) => mean(what, 0) > mean(what, 1) / 2);
+} catch (error) {
+  process.stderr.write(`${messageOf(error)}\n`);
 } finally {
   await end(isEndured ? 0 : 1);
 }
