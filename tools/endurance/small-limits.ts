@@ -15,7 +15,7 @@ export function withSmallLimits(): ReleaseCopy {
     ['maxIdempotencyKeys: 100_000', 'maxIdempotencyKeys: 5_000'],
   );
   release.edit('dist/src/replica/audit/trail.js', ['maxKeptBytes = 32 * 1024 * 1024', 'maxKeptBytes = 1024 * 1024']);
-  release.edit('dist/src/voting/certificates.js', ['maxBytes = 64 * 1024 * 1024', 'maxBytes = 256 * 1024']);
+  release.edit('dist/src/voting/certificate-quota.js', ['maxBytes = 64 * 1024 * 1024', 'maxBytes = 256 * 1024']);
   release.edit('dist/src/voting/votes.js', ['rememberedSignatures = 16_384', 'rememberedSignatures = 1024']);
   return release;
 }
