@@ -1,6 +1,6 @@
 import { execFile, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -10,7 +10,8 @@ import type { Stage } from '../../daemon/bench/ha-scenarios.ts';
 import { exitOf } from '../../daemon/bench/loops.ts';
 import { floods, realFloods } from '../../sim/attacks/floods.ts';
 import { defined } from '../../src/core/assert.ts';
-import { posting, until } from '../../test/support/polling.ts';
+import { posting } from '../../test/support/polling.ts';
+import { askProbe } from './probing.ts';
 
 /** The running cluster. Its `executable` is the later release. */
 export interface Arena extends Stage {
@@ -35,9 +36,7 @@ const pidOf = async ({ cluster }: Stage, node: number): Promise<number> => defin
 export async function probe(stage: Stage, node: number, offsetMs: number): Promise<number> {
   const directory = await directoryOf(stage, node);
   writeFileSync(`${directory}.clock`, String(offsetMs));
-  rmSync(`${directory}.heap`, { force: true });
-  process.kill(await pidOf(stage, node), 'SIGUSR2');
-  return until('the probe', () => (existsSync(`${directory}.heap`) ? Number(readFileSync(`${directory}.heap`, 'utf8')) : undefined));
+  return askProbe(await pidOf(stage, node), directory);
 }
 
 /** A round of `quorate bench chaos`. */

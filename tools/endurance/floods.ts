@@ -1,5 +1,4 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '../../src/client/index.ts';
@@ -11,6 +10,7 @@ import { floods, realFloods } from '../../sim/attacks/floods.ts';
 import { post, until } from '../../test/support/polling.ts';
 import { ProcessCluster } from '../../test/support/processes/process-cluster.ts';
 import { isAlive } from '../../test/support/processes/is-alive.ts';
+import { askProbe } from './probing.ts';
 
 // Runs seven real nodes of which two flood the others, F of them, and prints what the honest ones still do:
 // `npm run test:floods -- [SECONDS] [FLOOD]`. Each flood is followed by a rest of the same length, with the same load:
@@ -52,10 +52,7 @@ const scrape = (name: string): Promise<number[]> =>
 /** The longest pause of a node since the last call, in milliseconds. `pause-probe.ts` says what counts. */
 function takeLongestPause(node: number): Promise<number> {
   if (!isAlive(cluster.pid(node))) throw new Error(`honest node ${node} has ended`);
-  const path = join(cluster.directory, `node-${node}.pause`);
-  rmSync(path, { force: true });
-  process.kill(cluster.pid(node), 'SIGUSR2');
-  return until(`the longest pause of node ${node}`, () => (existsSync(path) ? Number(readFileSync(path, 'utf8')) : undefined));
+  return askProbe(cluster.pid(node), join(cluster.directory, `node-${node}`));
 }
 
 const load = new Writers(32);
@@ -132,7 +129,9 @@ try {
   print('longest pause, ms', pauseMs);
   await loops.stop();
   for (const client of clients) client.close();
-  isEndured = pauseMs <= maxPauseMs && loads.every((what) => mean(what, 0) > mean(what, 1) / 2);
+  const ended = honest.filter((node) => !isAlive(cluster.pid(node)));
+  print('honest processes that ended', ended.length);
+  isEndured = ended.length === 0 && pauseMs <= maxPauseMs && loads.every((what) => mean(what, 0) > mean(what, 1) / 2);
 } catch (error) {
   process.stderr.write(`${messageOf(error)}\n`);
 } finally {

@@ -1,7 +1,8 @@
-import { openSync, readSync, renameSync, writeFileSync } from 'node:fs';
+import { openSync, readSync } from 'node:fs';
+import { installProbe } from './probing.ts';
 
-// Loaded into each daemon of the floods, before its own code. At SIGUSR2 it writes the longest pause of the event loop
-// since the last such signal to DATA_DIR.pause, in milliseconds.
+// Loaded into each daemon of the floods, before its own code. It answers with the longest pause of the event loop since
+// its last answer, in milliseconds.
 //
 // A pause is time in which the main thread computes or is blocked. Time in which the thread waits for a core doesn't
 // count: seven nodes and their load share one machine, so that wait measures the machine and not the node.
@@ -26,7 +27,7 @@ function ownTimeMs(): number {
   }
 }
 
-function watchPauses(path: string): void {
+installProbe(() => {
   let sampledMs = ownTimeMs();
   let longestMs = 0;
   const sample = (): void => {
@@ -35,13 +36,10 @@ function watchPauses(path: string): void {
     sampledMs = nowMs;
   };
   setInterval(sample, sampleEveryMs).unref();
-  process.on('SIGUSR2', () => {
+  return () => {
     sample();
-    writeFileSync(`${path}.new`, String(longestMs));
-    renameSync(`${path}.new`, path);
+    const answerMs = longestMs;
     longestMs = 0;
-  });
-}
-
-const at = process.argv.indexOf('--data-dir');
-if (at >= 0) watchPauses(`${process.argv[at + 1]}.pause`);
+    return answerMs;
+  };
+});

@@ -1,22 +1,19 @@
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { installProbe } from './probing.ts';
 
-// Loaded into each daemon of an endurance run, before its own code. At SIGUSR2 it shifts the wall clock by the
-// milliseconds in DATA_DIR.clock, collects all garbage, and writes the bytes that are left to DATA_DIR.heap.
+// Loaded into each daemon of an endurance run, before its own code. When asked, it shifts the wall clock by the
+// milliseconds in DATA_DIR.clock, collects all garbage, and answers with the bytes that are left.
 
-const at = process.argv.indexOf('--data-dir');
-const directory = at < 0 ? undefined : process.argv[at + 1];
-
-if (directory !== undefined) {
+installProbe((directory) => {
   const trueNow = Date.now;
   setFlagsFromString('--expose-gc');
-  process.on('SIGUSR2', () => {
+  return () => {
     const offsetMs = Number(readFileSync(`${directory}.clock`, 'utf8'));
     Date.now = () => trueNow() + offsetMs;
     runInNewContext('gc()');
     const { heapUsed, arrayBuffers } = process.memoryUsage();
-    writeFileSync(`${directory}.heap.new`, String(heapUsed + arrayBuffers));
-    renameSync(`${directory}.heap.new`, `${directory}.heap`);
-  });
-}
+    return heapUsed + arrayBuffers;
+  };
+});
