@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { decoded, encodingOf } from '../../src/client/encoding.ts';
 import { type ExportedTask, exportedTask } from '../../src/contract/exported-task.ts';
+import { fieldsCapability, promptsCapability } from '../../src/core/instructions.ts';
 import { stepsCapability } from '../../src/core/steps.ts';
 import { wordsOf } from './story.ts';
 
@@ -41,9 +42,17 @@ export function readTaskFile(path: unknown): TaskFile {
   // So it is with the output of `task get`.
   if (requires.includes(stepsCapability) && children === undefined && task.steps.length === 0)
     throw new TaskFileError(path, `lacks the steps of ${id}`, id);
+  const lost = lostInstructionOf(task);
+  if (lost !== undefined)
+    throw new TaskFileError(path, `lacks the ${lost} of ${id} (a row has it only in an export by id, while its batch exists)`, id);
   const predecessors = after.flatMap((before) => byId.get(before) ?? []);
   if (predecessors.length < after.length) throw new TaskFileError(path, `lacks predecessors of ${id}`, [id, ...after].join(' '));
   return { path, task, predecessors };
+}
+
+function lostInstructionOf({ requires = [], prompt, answerSchema }: ExportedTask): 'prompt' | 'answerSchema' | undefined {
+  if (requires.includes(promptsCapability) && prompt === undefined) return 'prompt';
+  return requires.includes(fieldsCapability) && answerSchema === undefined ? 'answerSchema' : undefined;
 }
 
 function textOf(path: string | URL): string {

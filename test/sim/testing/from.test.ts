@@ -92,14 +92,19 @@ describe('quorate/testing from an exported task', () => {
     expect(seen[1]).to.deep.nested.include({ 'task.prompt': 'Rate 1', 'context.hasTimeout': true });
   });
 
-  it('gives a row the prompt that its batch keeps @slow', async () => {
-    let exported = '';
+  it('gives a row the prompt that its batch keeps, and refuses the row from a list, which lacks it @slow', async () => {
+    let [exported, listed] = ['', ''];
     await simulate(small, async ({ client, worker, settle }) => {
       worker().onTask('rate', () => Promise.reject(new FatalTaskError('a bug')));
       await client.batches.submit('b', { type: 'rate', prompt: 'Rate {{n}}' }, [{ n: 1 }]);
       await settle();
       exported = linesOf(...(await client.history.get('b-1')).ends);
+      for await (const end of client.history.list({ batch: 'b', full: true })) listed += linesOf(end);
     });
+
+    expect(String(await errorOf(simulate({ ...small, from: fileWith(listed) }, () => {}))))
+      .to.include('lacks the prompt of b-1')
+      .and.include('quorate history export b-1');
 
     await simulate({ ...small, from: fileWith(exported) }, async ({ client, worker }) => {
       worker().onTask('rate', async ({ prompt }) => prompt);
@@ -152,6 +157,8 @@ describe('quorate/testing from an exported task', () => {
     [linesOf(plain, { ...plain, id: 'order-2' }), 'has 2 tasks'],
     [linesOf({ ...plain, after: ['cart'] }), 'lacks predecessors'],
     [linesOf({ ...plain, steps: undefined, requires: ['quorate.steps'] }), 'lacks the steps'],
+    [linesOf({ ...plain, requires: ['quorate.prompts'] }), 'lacks the prompt'],
+    [linesOf({ ...plain, requires: ['quorate.prompts', 'quorate.fields'], prompt: 'Rate it' }), 'lacks the answerSchema'],
     [linesOf({ ...plain, steps: [{ name: 'a', kind: 'join', value: 1 }] }), 'has no ends of its children'],
     [linesOf({ ...plain, steps: [{ name: '', kind: 'run', value: 1 }] }), 'has what a cluster refuses'],
   ])
