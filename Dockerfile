@@ -1,5 +1,5 @@
 # The image of a node, a worker or a command: docs/deploy.md.
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
@@ -10,7 +10,7 @@ RUN npm pack --silent \
   && cp package-lock.json package \
   && npm ci --prefix package --omit=dev --ignore-scripts
 
-FROM node:24-slim
+FROM node:26-slim
 # Process 1 must reap orphans, and can't kill itself if a disk hangs. So tini is process 1.
 RUN apt-get update \
   && apt-get install --yes --no-install-recommends tini \

@@ -1,9 +1,17 @@
-// `quorate start` runs the executable as one script, because Node.js 20 can keep the compiled code only of scripts.
+// `quorate start` runs the executable as one script, so that it can keep the compiled code (decision 45).
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createRequire } from 'node:module';
 import { cachedScript } from './cli/code-cache.ts';
+import { runtimeCheck } from './doctor/runtime-check.ts';
 import { tuneV8 } from './node/optimiser.ts';
 import { startedChannel } from './node/started.ts';
+
+// Before the data is opened. On an old Node.js, a node would fail only later, inside a library.
+const runtime = runtimeCheck();
+if (!runtime.ok) {
+  process.stderr.write(`quorate: start: ${process.execPath} is ${runtime.detail}; ${runtime.next}\n`);
+  process.exit(1);
+}
 
 const url = new URL('./daemon.js', import.meta.url);
 const { script, save } = cachedScript(url);

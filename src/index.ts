@@ -1,8 +1,6 @@
 // The entry `quorate/node`: internal to the executable, and free to change in every version. Programs use `quorate`,
 // which is src/quorate.ts.
 
-import './core/polyfill.ts';
-
 export * from './client/index.ts';
 export { startApi } from './api/server.ts';
 export { answerStarting } from './api/port/starting.ts';

@@ -99,9 +99,8 @@ describe('package', () => {
       effects: [],
     });
     // The same check finds them for a module that does load them.
-    expect(loadedBy(fileOf('./node'))).to.satisfy(
-      ({ packages, effects }: ReturnType<typeof loadedBy>) => packages.includes('fastify') && effects.includes('./core/polyfill.js'),
-    );
+    expect(loadedBy(fileOf('./node')).packages).to.include('fastify');
+    expect(loadedBy(join(root, 'dist/daemon/node/certificates.js')).effects).to.include('reflect-metadata');
   });
 
   it('the executable loads only what a command needs', () => {

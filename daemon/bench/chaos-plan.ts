@@ -44,7 +44,7 @@ export function drawRound(below: Below, count: number, leader: number): Round {
   const shapes = draw(0, 3);
   // Three changes in ten seconds count as flapping. Some rounds have it, others don't.
   const calmMs = draw(0, 1) === 0 ? 0 : draw(4000, 8000);
-  for (let atMs = calmMs + draw(0, 500); links.length < (shapes === 3 ? 2 : Math.min(shapes, 1)); ) {
+  for (let atMs = calmMs + draw(0, 500); links.length < (shapes === 3 ? 2 : Math.min(shapes, 1));) {
     const forMs = draw(leastSplitMs, 8000);
     links.push({ ...drawLinks(below, order(below, count, leader)), atMs, forMs });
     // Sometimes early enough to hit the heal.

@@ -71,7 +71,7 @@ export class GrpcClient {
     const { hostname, port, host } = new URL(url);
     this.#authority = host;
     this.#socket = connect({ host: hostname, port: Number(port), noDelay: true });
-    this.#socket.on('data', (bytes) => this.#onData(bytes));
+    this.#socket.on('data', (bytes: Buffer) => this.#onData(bytes));
     // The process of the server tells why the connection broke.
     this.#socket.on('error', () => {});
     this.#write(Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'));

@@ -115,7 +115,7 @@ export async function lanes(outstanding: number, call: () => Promise<boolean>, i
   let failed = 0;
   const startedMs = performance.now();
   const lane = async (): Promise<void> => {
-    for (let goesOn = true; goesOn && !interrupt.aborted; ) {
+    for (let goesOn = true; goesOn && !interrupt.aborted;) {
       const beganMs = performance.now();
       try {
         goesOn = await call();

@@ -19,7 +19,7 @@ export async function* tail(path: string, { lines, follow }: TailOptions, signal
     const { size } = await file.stat();
     const pieces: Buffer[] = [];
     let breaks = 0;
-    for (let at = size; at > 0 && breaks <= lines; ) {
+    for (let at = size; at > 0 && breaks <= lines;) {
       const length = Math.min(pieceBytes, at);
       at -= length;
       const piece = Buffer.alloc(length);
@@ -33,7 +33,7 @@ export async function* tail(path: string, { lines, follow }: TailOptions, signal
     if (!follow) return;
     const decoder = new TextDecoder();
     const piece = Buffer.alloc(pieceBytes);
-    for (let at = size; !signal.aborted; ) {
+    for (let at = size; !signal.aborted;) {
       const { bytesRead } = await file.read(piece, 0, pieceBytes, at);
       at += bytesRead;
       if (bytesRead > 0) yield decoder.decode(piece.subarray(0, bytesRead), { stream: true });

@@ -67,7 +67,7 @@ async function setUp(kind: string, given: string, { secretFile, stalledAfter, te
   const body = { kind, url, secret, stalledAfterMs: stalledAfter, test };
   let answer = await http.request('PUT', path, { body, isRepeatable: true, idempotencyKey: randomUUID() });
   const isAwaited = (): boolean => test && statusSchema.parse(answer).state === 'untried';
-  for (const endMs = performance.now() + testMs; isAwaited() && performance.now() < endMs; ) {
+  for (const endMs = performance.now() + testMs; isAwaited() && performance.now() < endMs;) {
     await sleep(200);
     answer = await http.request('GET', path);
   }

@@ -16,7 +16,7 @@ const [authorityDays, nodeDays] = [36_500, 90];
 
 const newKeys = (): Promise<webcrypto.CryptoKeyPair> => crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
 
-const pemOf = (key: webcrypto.CryptoKey): string => String(KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' }));
+const pemOf = (key: webcrypto.CryptoKey): string => KeyObject.from(key).export({ type: 'pkcs8', format: 'pem' });
 
 /** Begins long ago, because the issuer's clock may be ahead, or a client's behind. */
 const validity = (nowMs: number, days: number): { readonly notBefore: Date; readonly notAfter: Date } => ({

@@ -28,7 +28,7 @@ export async function ownTls(authorityPath: string, settings: HostSettings, nowM
 
 const authorityOf = (pem: string): Authority => ({
   cert: new X509Certificate(pem).toString(),
-  key: String(createPrivateKey(pem).export({ type: 'pkcs8', format: 'pem' })),
+  key: createPrivateKey(pem).export({ type: 'pkcs8', format: 'pem' }),
 });
 
 function hostsOf({ httpAllowedHosts = [], advertiseHttp }: HostSettings): readonly string[] {

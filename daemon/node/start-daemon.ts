@@ -49,7 +49,7 @@ export async function startDaemon(options: StartOptions, context: Context): Prom
   };
   try {
     // The next start repairs a damaged store, or sends clients to a promoted cluster.
-    for (let end = await run(); end !== 'stopped'; ) end = await run(end.promotion);
+    for (let end = await run(); end !== 'stopped';) end = await run(end.promotion);
   } finally {
     process.off('SIGHUP', stay);
   }

@@ -1,12 +1,12 @@
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
-/** V8 doubles a semi-space. From this size on, it would then exceed the 16 MB at which Node.js 20 stops. */
+/** V8 doubles a semi-space. From this size on, it would then exceed 16 MB. */
 const lastBytes = 12 * 2 ** 20;
 
 /**
- * Keeps V8's young generation as small as Node.js 20 does. Later releases let it take 128 MB. A running process can't
- * change `--max-semi-space-size`, so this stops the growth instead, and allows it again when V8 has shrunk the space.
+ * Keeps V8's young generation small. A running process can't change `--max-semi-space-size`,
+ * so this stops the growth instead, and allows it again when V8 has shrunk the space.
  */
 export function limitYoungGeneration(): void {
   let factor = 2;

@@ -122,7 +122,7 @@ async function* outcomesOf(context: Context, flags: ExploreFlags, next: (number:
   context.interrupt.addEventListener('abort', stop);
   const open: { readonly trial: Trial; readonly text: string; readonly ended: Promise<Outcome | undefined> }[] = [];
   try {
-    for (let begun = 0; !context.interrupt.aborted; ) {
+    for (let begun = 0; !context.interrupt.aborted;) {
       // Enough that a long run seldom leaves the other processes idle.
       while (open.length < 4 * flags.jobs - 3 && begun < (flags.runs ?? Infinity)) {
         const trial = next(begun++);

@@ -48,7 +48,7 @@ export async function check(session: Session, { since: sinceMs = latencyMs, with
 /** Looks at the cluster once the node of the last step is ready, or has had its time. */
 async function whenBack(session: Session, without: readonly string[], withinMs: number): Promise<Survey> {
   const beganMs = performance.now();
-  for (let isTold = false; ; ) {
+  for (let isTold = false; ;) {
     const spentMs = performance.now() - beganMs;
     const found = await survey(session).catch((error: unknown) => {
       const isLate = spentMs >= Math.min(withinMs, session.settings.timeoutMs);

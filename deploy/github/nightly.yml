@@ -14,7 +14,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - run: npm ci
       # In a project that depends on the package: ./node_modules/quorate/deploy/github
       - uses: ./deploy/github

@@ -10,7 +10,7 @@ const taskOf = (id) => JSON.parse(run(['quorate', 'task', 'get', '-o', 'json', '
 /** The oldest first. A revision's diff also has the work of the revisions before it. */
 function requestsOf(task) {
   const requests = new Map();
-  for (let revision = task.payload?.revision; revision?.of !== undefined && !requests.has(revision.of); ) {
+  for (let revision = task.payload?.revision; revision?.of !== undefined && !requests.has(revision.of);) {
     requests.set(revision.of, revision.request);
     revision = taskOf(revision.of).payload?.revision;
   }

@@ -1,4 +1,3 @@
-import '../../src/core/polyfill.ts';
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../daemon/cli/errors.ts';

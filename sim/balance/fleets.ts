@@ -89,7 +89,7 @@ class FleetRun {
   meanMs(tasks: number): number {
     const gapMs = meanWorkMs / (this.#fleet.busy * slots * this.#loads.length);
     let arrivalTs = this.#leader.ts;
-    for (let submitted = 0; submitted < tasks || this.#timers.first !== undefined; ) {
+    for (let submitted = 0; submitted < tasks || this.#timers.first !== undefined;) {
       if (submitted < tasks && arrivalTs < (this.#timers.first?.ts ?? Infinity)) {
         this.#submit(Math.floor(arrivalTs));
         submitted++;

@@ -119,7 +119,7 @@ export function drawVotePlan(random: Random, { n, faulty, lie: only }: VoteSetti
 
 function drawLies(random: Random, n: number, f: number, lie: Lie | undefined): (Lie | undefined)[] {
   const lies = Array.from({ length: n }, (): Lie | undefined => undefined);
-  for (let left = f; left > 0; ) {
+  for (let left = f; left > 0;) {
     const member = random.below(n);
     if (lies[member] !== undefined) continue;
     lies[member] = lie ?? lieKinds[random.below(lieKinds.length)];
@@ -141,7 +141,7 @@ const drawSides = (members: readonly MemberIndex[], lies: readonly (Lie | undefi
 function drawRounds(random: Random, members: readonly MemberIndex[], sides: readonly number[] | undefined, chaosMs: number): Round[] {
   const all = 2 ** members.length - 1;
   const rounds: Round[] = [];
-  for (let atMs = 0; atMs < chaosMs; ) {
+  for (let atMs = 0; atMs < chaosMs;) {
     atMs = Math.min(chaosMs, atMs + 20 + random.below(600));
     const kind = sides !== undefined && random.below(2) === 0 ? 1 : random.below(4);
     const groups = (kind === 1 && sides) || members.map(() => random.below(kind === 1 ? 2 : 3));

@@ -4,8 +4,7 @@ import { onAbort } from './abort-jobs.ts';
  * Aborts when one of the signals does. Until then, each of them keeps the result in memory. So if one signal outlives
  * the work, abort another when the work ends.
  *
- * Not `AbortSignal.any`: Node.js keeps its result for as long as that has a listener, even after the abort. Node.js 20
- * also lets a garbage collection cancel a signal of `AbortSignal.timeout` among its sources.
+ * Not `AbortSignal.any`: Node.js keeps its result for as long as that has a listener, even after the abort.
  */
 export function anySignal(...signals: readonly AbortSignal[]): AbortSignal {
   const aborted = signals.find((signal) => signal.aborted);

@@ -91,7 +91,7 @@ export const failure = (code: FailureCode, detail: string, data?: Failure['data'
 export const codeOf = (error: unknown): string =>
   error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
 
-/** EDQUOT on Linux and on macOS. Node.js 20 has no name for it. */
+/** EDQUOT on Linux and on macOS. Node.js has no name for it. */
 const quotaErrors: readonly unknown[] = [-122, -69];
 
 /** Whether a write has failed because the disk is full, or the user's quota on it. */

@@ -7,7 +7,7 @@ const { performance } = globalThis;
 /** The longest delay of `setTimeout`, 24 days. Longer ones would fire at once. */
 export const maxTimerMs = 2 ** 31 - 1;
 
-/** Node.js 24 prints a warning for a time that has passed. */
+/** Node.js prints a warning for a time that has passed. */
 const delayOf = (ms: number): number => Math.min(Math.max(0, ms), maxTimerMs);
 
 /** The timers of the event loop. */

@@ -85,7 +85,7 @@ const omissionOf = (field: string, value: unknown): Omission =>
 
 function piecesOf({ text, ...about }: Omission): Omission[] {
   const pieces: Omission[] = [];
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     let piece = text.slice(at, at + maxDataBytes);
     while (jsonBytesOf(piece) > maxDataBytes) piece = piece.slice(0, Math.floor((piece.length * maxDataBytes) / jsonBytesOf(piece)));
     // Doesn't end within a surrogate pair.

@@ -1,4 +1,3 @@
-import '../core/polyfill.ts';
 import { randomInt } from 'node:crypto';
 import { everyTick, systemClock, systemTimers } from '../core/system-time.ts';
 import { createAgreementKey, nodeHashes, signingKey, verifySignature } from '../crypto/node.ts';

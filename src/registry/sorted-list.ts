@@ -67,7 +67,7 @@ export class SortedList<T> {
 
   /** Adds sorted items. Items that fall between the same two neighbours cost one search together. */
   addAll(items: readonly T[]): void {
-    for (let from = 0; from < items.length; ) {
+    for (let from = 0; from < items.length;) {
       const item = defined(items[from], 'an item within bounds');
       if (this.#size === 0 || from === items.length - 1) {
         this.add(item);
@@ -96,7 +96,7 @@ export class SortedList<T> {
 
   /** Deletes these objects, which must be in the list. If they are sorted, each chunk costs only one search. */
   deleteAll(items: readonly T[]): void {
-    for (let from = 0; from < items.length; ) {
+    for (let from = 0; from < items.length;) {
       const item = defined(items[from], 'an item within bounds');
       const isFirst = this.first() === item;
       const at = isFirst ? 0 : this.#chunkOf(item);

@@ -11,7 +11,7 @@ import { readSubmissionText } from './work-fields.ts';
 /** Submits the clean-up tasks that are due, as many as one command may. The newest of a task comes first. */
 export function submitCleanUps(context: ApplyContext): void {
   const { tasks, limits, index, ts } = context;
-  for (let moved = 0; moved < limits.maxMovesPerTick && tasks.nextPlace(index) + stepLimits.cleanUps <= maxTasksPerCommand; ) {
+  for (let moved = 0; moved < limits.maxMovesPerTick && tasks.nextPlace(index) + stepLimits.cleanUps <= maxTasksPerCommand;) {
     const task = tasks.nextOwing;
     if (task === undefined) return;
     const due = dueCleanUps(task);

@@ -18,9 +18,7 @@ export type Growth = 'data' | 'work' | 'little';
  * that of one task, group or schedule; without one, any cell takes the command.
  */
 export type CellNames =
-  | { readonly keys: readonly string[] }
-  | { readonly tasks: readonly string[] }
-  | { readonly name: string | undefined };
+  { readonly keys: readonly string[] } | { readonly tasks: readonly string[] } | { readonly name: string | undefined };
 
 /**
  * The nodes that may bring a command into the log.

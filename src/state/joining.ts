@@ -19,7 +19,7 @@ const maxJoinedLength = 64 * 1024;
  */
 export function joinedCalls<Call extends Joinable>(calls: readonly Call[]): readonly (readonly Call[])[] {
   const groups: (readonly Call[])[] = [];
-  for (let start = 0; start < calls.length; ) {
+  for (let start = 0; start < calls.length;) {
     const end = endOfGroup(calls, start);
     groups.push(...soundParts(calls.slice(start, end)));
     start = end;

@@ -81,7 +81,7 @@ export function beginForgettingAgents({ registry, limits, ts }: ApplyContext): v
 
 /** Drops messages that have waited for too long, about as many copies as a Tick may move. */
 export function expireMessages({ messages, registry, limits, ts }: ApplyContext): void {
-  for (let moved = 0; moved < limits.maxMovesPerTick; ) {
+  for (let moved = 0; moved < limits.maxMovesPerTick;) {
     const { oldest } = messages;
     if (oldest === undefined || oldest.ts + limits.messageMs > ts) return;
     for (const agent of messages.readersOf(oldest.number)) {

@@ -22,7 +22,7 @@ const runnerOptions = optionsWith('runner', true);
 /** Begins the races that are due, in their turn, as many as one command may. */
 export function beginRaces(context: ApplyContext): void {
   const { tasks, limits, ts } = context;
-  for (let moved = 0; moved < Math.min(limits.maxMovesPerTick, maxTasksPerCommand - raceBounds.maxRunners); ) {
+  for (let moved = 0; moved < Math.min(limits.maxMovesPerTick, maxTasksPerCommand - raceBounds.maxRunners);) {
     const race = tasks.nextRace;
     if (race?.extras?.race === undefined || race.notBeforeTs > ts) return;
     moved += race.extras.race.length * movesOfEnd(context, race);

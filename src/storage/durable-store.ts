@@ -466,7 +466,7 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
 
 function nextPiece(iterator: Iterator<Uint8Array>): { readonly piece: readonly Uint8Array[]; readonly isLast: boolean } {
   const piece: Uint8Array[] = [];
-  for (let bytes = 0; bytes < snapshotPieceBytes; ) {
+  for (let bytes = 0; bytes < snapshotPieceBytes;) {
     const next = iterator.next();
     if (next.done === true) return { piece, isLast: true };
     piece.push(next.value);

@@ -2,8 +2,7 @@ import type { Done, CheckPace } from './store.ts';
 
 /** One step of a write to the database. */
 export type Operation =
-  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
-  | { readonly type: 'del'; readonly key: Uint8Array };
+  { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array } | { readonly type: 'del'; readonly key: Uint8Array };
 
 export interface AppendOptions {
   readonly sync: boolean;

@@ -155,7 +155,7 @@ export function content(bytes: Uint8Array, { offset, size }: BlockHandle): Uint8
 function unsnappy(bytes: Uint8Array): Uint8Array {
   const reader = new Varints(bytes);
   const plain = new Uint8Array(reader.next());
-  for (let at = 0; !reader.isAtEnd; ) {
+  for (let at = 0; !reader.isAtEnd;) {
     const tag = reader.little(1);
     const high = tag >>> 2;
     let length = high + 1;
@@ -185,7 +185,7 @@ export function* blockRecords(block: Uint8Array): Generator<{ readonly key: Uint
   const end = block.length - 4 * (restarts + 1);
   if (end < 0) throw new RangeError('a block of nothing but restart points');
   const reader = new Varints(block.subarray(0, end));
-  for (let key: Uint8Array = new Uint8Array(0); !reader.isAtEnd; ) {
+  for (let key: Uint8Array = new Uint8Array(0); !reader.isAtEnd;) {
     const shared = reader.next();
     const keyBytes = reader.next();
     const valueBytes = reader.next();
@@ -225,7 +225,7 @@ export const logHeaderBytes = 7;
 function* logRecords(bytes: Uint8Array): Generator<Uint8Array> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let fragments: Uint8Array[] = [];
-  for (let at = 0; at + logHeaderBytes <= bytes.length; ) {
+  for (let at = 0; at + logHeaderBytes <= bytes.length;) {
     const left = logBlockBytes - (at % logBlockBytes);
     if (left < logHeaderBytes) {
       at += left;

@@ -77,7 +77,7 @@ function* fragmentsOf(bytes: Buffer): Generator<Fragment> {
     return masked(crc32c(bytes.subarray(at + 6, endOf(at)))) === bytes.readUInt32LE(at);
   };
   let isAfterGap = false;
-  for (let at = 0; at + logHeaderBytes <= bytes.length; ) {
+  for (let at = 0; at + logHeaderBytes <= bytes.length;) {
     if (left(at) < logHeaderBytes) at += left(at);
     else if (isIntact(at)) {
       yield { type: bytes.readUInt8(at + 6), data: bytes.subarray(at + logHeaderBytes, endOf(at)), isAfterGap };

@@ -11,18 +11,7 @@ export type StateEvent = Change & {
 
 /** Changes of a queue. `dropped`: a dead task was removed. `skipped`: a date of a schedule made no task. */
 export type QueueChange =
-  | 'set'
-  | 'deleted'
-  | 'paused'
-  | 'resumed'
-  | 'normal'
-  | 'warning'
-  | 'full'
-  | 'exhausted'
-  | 'outage'
-  | 'recovered'
-  | 'dropped'
-  | 'skipped';
+  'set' | 'deleted' | 'paused' | 'resumed' | 'normal' | 'warning' | 'full' | 'exhausted' | 'outage' | 'recovered' | 'dropped' | 'skipped';
 
 /** Changes of a reservation. `lost`: its agent is down, has left or has registered again. */
 export type ReservationChange = 'granted' | 'renewed' | 'released' | 'expired' | 'lost';

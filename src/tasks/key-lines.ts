@@ -162,7 +162,7 @@ const tasksOf = ({ head, firsts }: Offer): readonly StoredTask[] => (head === un
 /** The first of each kind, once this task is ready too. */
 function withTask(firsts: Offer['firsts'], task: StoredTask): Offer['firsts'] {
   let at = 0;
-  for (let end = firsts.length; at < end; ) {
+  for (let end = firsts.length; at < end;) {
     const middle = (at + end) >> 1;
     if (byKind(firsts[middle] ?? task, task) < 0) at = middle + 1;
     else end = middle;

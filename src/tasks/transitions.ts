@@ -292,7 +292,7 @@ export function purgeAfterEnds(context: TaskApplyContext, count: number): void {
 
 /** Removes the oldest finished tasks while there are too many, up to a limit. */
 export function purgeExcess(context: TaskApplyContext, limit: number): void {
-  for (let left = limit; left > 0; ) {
+  for (let left = limit; left > 0;) {
     const oldest = excess(context, left);
     if (oldest.length === 0) return;
     purgeAll(context, oldest);

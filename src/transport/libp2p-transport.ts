@@ -1,5 +1,3 @@
-// oxlint-disable-next-line import/no-unassigned-import -- it patches a global, and must do so before libp2p is loaded
-import '../core/polyfill.ts';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { createLibp2p, type Libp2p } from 'libp2p';
 import { anySignal } from '../core/any-signal.ts';

@@ -9,8 +9,7 @@ import { isRecord } from './chain.ts';
 
 /** The outcome of one item: the option that won, or the reason why none did. */
 type DocumentedDecision =
-  | { readonly result: 'decided'; readonly option: string }
-  | { readonly result: 'no_consensus'; readonly reason: 'split' | 'expired' };
+  { readonly result: 'decided'; readonly option: string } | { readonly result: 'no_consensus'; readonly reason: 'split' | 'expired' };
 
 export type DecidedItem = { readonly subject: string; readonly payloadDigest: string } & DocumentedDecision;
 

@@ -30,8 +30,7 @@ export { type EvidenceVerdict, verifyEvidence } from './evidence.ts';
 export { type CertificateDocument, type DecidedItem, decisionText, type EvidenceDocument } from './document.ts';
 
 export type Verdict =
-  | { readonly valid: true; readonly document: CertificateDocument }
-  | { readonly valid: false; readonly objections: readonly Objection[] };
+  { readonly valid: true; readonly document: CertificateDocument } | { readonly valid: false; readonly objections: readonly Objection[] };
 
 /** Enough for the largest certificate in base64, with the fields for people. */
 const maxFileCharacters = 4 * maxCertificateBytes;
@@ -127,8 +126,7 @@ export function latestMembers(genesis: FileText, known: KnownEpochs): readonly s
 }
 
 export type PromotionVerdict =
-  | { readonly valid: true; readonly promotions: readonly Promotion[] }
-  | { readonly valid: false; readonly detail: string };
+  { readonly valid: true; readonly promotions: readonly Promotion[] } | { readonly valid: false; readonly detail: string };
 
 /**
  * Checks that a cluster is the successor of another: enough of the old recovery keys have signed each promotion between

@@ -68,7 +68,7 @@ export class AttemptOutput {
   /** All that it has from an offset on, with a gap between each two pieces. The last one ends at `end`. */
   piecesFrom(from: number): readonly OutputPiece[] {
     const pieces: OutputPiece[] = [];
-    for (let at = from; at < this.#end; ) {
+    for (let at = from; at < this.#end;) {
       const piece = this.pieceFrom(at, Infinity);
       pieces.push(piece);
       at = offsetAfter(piece);

@@ -29,8 +29,7 @@ export interface Broadcast {
 
 /** A message to the agents of a swarm that are connected to a node, and its answer. */
 type BroadcastFrame =
-  | ({ readonly kind: 'broadcast'; readonly id: number } & Broadcast)
-  | ({ readonly kind: 'delivery'; readonly id: number } & Delivery);
+  ({ readonly kind: 'broadcast'; readonly id: number } & Broadcast) | ({ readonly kind: 'delivery'; readonly id: number } & Delivery);
 
 export const isBroadcastFrame = (frame: Uint8Array): boolean => frame[0] === broadcastMark;
 

@@ -139,7 +139,7 @@ export function decodeEntry(data: Uint8Array, known: readonly SessionCommand[] =
  */
 export function laterCommandIn(data: Uint8Array): Flaw | undefined {
   const view = new DataView(data.buffer, data.byteOffset, data.byteLength);
-  for (let at = batchHeaderBytes; at + 4 <= data.length; ) {
+  for (let at = batchHeaderBytes; at + 4 <= data.length;) {
     const start = at + 4;
     at = start + view.getUint32(at, true);
     if (at > data.length) return undefined;

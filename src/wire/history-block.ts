@@ -83,7 +83,7 @@ function eachRun(
 ): void {
   const view = new DataView(summaries.buffer, summaries.byteOffset, summaries.length);
   const decoder = new TextDecoder();
-  for (let at = 0, largeAt = 0; at < summaries.length; ) {
+  for (let at = 0, largeAt = 0; at < summaries.length;) {
     const sort = view.getUint8(at);
     const summaryAt = at + runHeadBytes + view.getUint32(at + 1);
     const end = summaryAt + view.getUint32(at + 5);

@@ -28,9 +28,7 @@ const maxStretches = 4096;
 export type HistoryQuestion = { readonly kind: 'survey' } | ({ readonly kind: 'fetch' } & RecordStretch);
 
 export type HistoryReply =
-  | ({ readonly kind: 'coverage' } & HistoryCoverage)
-  | { readonly kind: 'block'; readonly bytes: Uint8Array }
-  | { readonly kind: 'none' };
+  ({ readonly kind: 'coverage' } & HistoryCoverage) | { readonly kind: 'block'; readonly bytes: Uint8Array } | { readonly kind: 'none' };
 
 /** Only nodes with records send these frames. That needs state version 6, at which all members know them. */
 export type HistoryFrame = { readonly id: number } & (HistoryQuestion | HistoryReply);

@@ -39,16 +39,7 @@ try {
   };
   // The PID namespace ends whatever a failed test leaves running.
   const namespaces = [...(process.getuid?.() === 0 ? [] : ['--map-root-user']), '--net', '--pid', '--kill-child', '--mount-proc'];
-  const mocha = [
-    'node_modules/.bin/mocha',
-    '--no-config',
-    '--exit',
-    '-t',
-    '300000',
-    '-r',
-    'dist/src/core/polyfill.js',
-    'dist/test/agents/*.suite.js',
-  ];
+  const mocha = ['node_modules/.bin/mocha', '--no-config', '--exit', '-t', '300000', 'dist/test/agents/*.suite.js'];
   const args = [...namespaces, 'sh', '-c', 'ip link set lo up && "$@"; exit', 'sh', ...mocha, ...process.argv.slice(2)];
   const { status, error } = spawnSync('unshare', args, { env, stdio: 'inherit' });
   if (error !== undefined) throw error;

@@ -569,7 +569,7 @@ describe('api: MCP', () => {
         ];
 
         const { error, output } = await new Promise<{ error: unknown; output: string }>((resolve) => {
-          execFile(process.execPath, ['--import', pathOf('../mcp/glob-sync.js'), runner, 'server', ...flags], (failed, stdout, stderr) =>
+          execFile(process.execPath, [runner, 'server', ...flags], (failed, stdout, stderr) =>
             resolve({ error: failed?.code, output: stdout.slice(stdout.indexOf('SUMMARY')) + stderr }),
           );
         });

@@ -159,7 +159,7 @@ describe('api: queues, gates and groups', () => {
     const answers = body.items.map(({ state, code }: Record<string, unknown>) => state ?? code);
     expect(answers).to.deep.equal(['pending', 'unknown_task', 'blocked', 'pending', 'unknown_task', 'blocked']);
     const ids: unknown[] = [];
-    for (let cursor = '0'; cursor !== undefined; ) {
+    for (let cursor = '0'; cursor !== undefined;) {
       const { body: page } = await call('GET', `/v1/tasks?correlation=run-1&limit=1&cursor=${cursor}`);
       ids.push(...page.items.map(({ id }: Record<string, unknown>) => id));
       cursor = page.cursor;

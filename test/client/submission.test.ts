@@ -52,7 +52,7 @@ describe("client: a submission's digest", () => {
       .with.property('code', 'invalid_argument');
   });
 
-  it('is the hash of its fields as JSON, with the names of every object in order', () => {
+  it('is the hash of its fields as JSON, with the names of every object in order', async () => {
     const sorted = (value: unknown): string => {
       if (typeof value !== 'object' || value === null) return JSON.stringify(value);
       if (Array.isArray(value)) return `[${value.map(sorted).join()}]`;
@@ -65,7 +65,7 @@ describe("client: a submission's digest", () => {
     const texts = { type: text, swarm: text, queue: text, title: text, requires: fc.array(text), labels: fc.dictionary(text, text) };
     const tasks = fc.record({ ...texts, payload: payloads, backoff, priority: number, deadlineMs: number }, { requiredKeys: ['type'] });
 
-    fc.assert(
+    await fc.assert(
       fc.property(tasks, (task) => {
         const { op: _op, task: _id, own: _own, digest, payload, ...fields } = submission(task, 'one');
 

@@ -3,8 +3,8 @@ import * as fc from 'fast-check';
 import { Chain, type ChainLink } from '../../src/core/chain.ts';
 
 describe('core: chain', () => {
-  it('holds what a set would, also if a link is deleted twice', () => {
-    fc.assert(
+  it('holds what a set would, also if a link is deleted twice', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(8), { size: 'medium' }), (steps) => {
         const [chain, set] = [new Chain<number>(), new Set<number>()];
         const links: ChainLink<number>[] = [];

@@ -3,8 +3,8 @@ import * as fc from 'fast-check';
 import { endOfString } from '../../src/core/json-text.ts';
 
 describe('core: JSON text', () => {
-  it('finds the end of a string, whatever quotes and backslashes it has', () => {
-    fc.assert(
+  it('finds the end of a string, whatever quotes and backslashes it has', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('"', '\\', '[') }), (text) => {
         const quoted = JSON.stringify(text);
 

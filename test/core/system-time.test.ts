@@ -7,7 +7,6 @@ const program = `
   backgroundTimers.after(-5, () => console.log('background'));
   systemTimers.after(-5, () => console.log('system'));`;
 
-// Node.js 20 doesn't warn, and CI runs the slow tests on 24.
 describe('the timers of the event loop @slow', () => {
   it('run a job whose time has passed, without a warning', async () => {
     const output = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program]);

@@ -53,13 +53,13 @@ describe('core: a map for entries that come and go', () => {
     expect([map.delete(2 ** 40), map.delete(2 ** 40), map.has(2), map.oldest, map.size]).to.deep.equal([true, false, true, 0.5, 3]);
   });
 
-  it('does what a plain map does, whether its keys rise or not', () => {
+  it('does what a plain map does, whether its keys rise or not', async () => {
     const step = fc.record({
       op: fc.constantFrom('next', 'next', 'set', 'delete', 'oldest', 'pass', 'clear'),
       by: fc.integer({ min: 0, max: 5 }),
     });
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
         const [map, plain] = [new TransientMap<number, number>(), new Map<number, number>()];
         let counter = 0;

@@ -94,10 +94,10 @@ for (const [name, hashes] of [
 }
 
 describe('crypto: the two implementations of hashes', () => {
-  it('are equal on any input', () => {
+  it('are equal on any input', async () => {
     const input = () => fc.uint8Array({ maxLength: 300 });
 
-    fc.assert(
+    await fc.assert(
       fc.property(input(), input(), input(), fc.integer({ min: 1, max: 200 }), (one, two, three, length) => {
         expect(nodeHashes.sha256(one)).to.deep.equal(nobleHashes.sha256(one));
         expect(nodeHashes.hmac(one)(two)).to.deep.equal(nobleHashes.hmac(one)(two));

@@ -29,7 +29,7 @@ class Watcher {
   /** The peers that send heartbeats also answer probes. */
   run(forMs: number, beating: readonly NodeId[]): NodeId[] {
     const lost: NodeId[] = [];
-    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) {
       this.nowMs += tickMs;
       if (this.nowMs % heartbeatMs === 0) for (const peer of beating) this.detector.heard(peer, this.nowMs);
       this.detector.tick(this.nowMs);

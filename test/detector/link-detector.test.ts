@@ -265,8 +265,8 @@ describe('link detector', () => {
     expect(listener.detector.state(n1)).to.equal('up');
   });
 
-  it('never declares a peer lost that sends heartbeats less than two intervals apart, whatever their pattern', () => {
-    fc.assert(
+  it('never declares a peer lost that sends heartbeats less than two intervals apart, whatever their pattern', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 199 }), { minLength: 50, maxLength: 400 }), fc.integer(), (gaps, seed) => {
         const detector = new LinkDetector({ self: nodeId('self'), tickMs, heartbeatMs, random: new SeededRandom(seed) }, 0);
         detector.setPeers([n1], 0);
@@ -285,14 +285,14 @@ describe('link detector', () => {
     );
   });
 
-  it('finds a dead peer within 500 ms, whatever its habits were', () => {
-    fc.assert(
+  it('finds a dead peer within 500 ms, whatever its habits were', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 120 }), { maxLength: 300 }), (gaps) => {
         const detector = new LinkDetector({ self: nodeId('self'), tickMs, heartbeatMs, random: new SeededRandom(1) }, 0);
         detector.setPeers([n1], 0);
         let nowMs = 0;
         for (const gap of gaps) {
-          for (const heardMs = nowMs + gap; nowMs < heardMs; ) detector.tick((nowMs = Math.min(heardMs, nowMs + tickMs)));
+          for (const heardMs = nowMs + gap; nowMs < heardMs;) detector.tick((nowMs = Math.min(heardMs, nowMs + tickMs)));
           detector.heard(n1, nowMs);
         }
         const diedMs = nowMs;

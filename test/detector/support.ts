@@ -24,7 +24,7 @@ export class Listener {
 
   /** Advances the time; `silent` peers send no heartbeats. */
   run(forMs: number, silent: readonly NodeId[] = []): void {
-    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) {
       this.nowMs += tickMs;
       if (this.nowMs % heartbeatMs === 0) for (const peer of this.#peers) if (!silent.includes(peer)) this.detector.heard(peer, this.nowMs);
       this.detector.tick(this.nowMs);
@@ -57,7 +57,7 @@ export class SwimNetwork {
   }
 
   run(forMs: number): void {
-    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) {
       this.nowMs += 50;
       const waiting = this.#queue.splice(0);
       for (const [self, swim] of this.nodes) {

@@ -35,7 +35,7 @@ class Prober {
 
   /** Runs until it sends messages of this type, and returns them. */
   until(type: 'Probe' | 'ProbeRequest'): [Sent, ...Sent[]] {
-    for (const endMs = this.nowMs + 20_000; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + 20_000; this.nowMs < endMs;) {
       const [first, ...rest] = this.run(10).filter(({ message }) => message.type === type);
       if (first !== undefined) return [first, ...rest];
     }

@@ -136,7 +136,7 @@ describe('SWIM with Lifeguard', () => {
     expect(deadAfterMs(slow)).to.be.greaterThan(4 * 24_000);
   });
 
-  it('ends in the same state in whatever order the news comes', () => {
+  it('ends in the same state in whatever order the news comes', async () => {
     const news = fc.array(
       fc.record({ status: fc.constantFrom('alive' as const, 'suspect' as const, 'dead' as const), incarnation: fc.nat(4) }),
       {
@@ -144,7 +144,7 @@ describe('SWIM with Lifeguard', () => {
         maxLength: 8,
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(news, fc.integer(), (sayings, seed) => {
         const [a, b] = [swim(), swim()];
         const random = new SeededRandom(seed);

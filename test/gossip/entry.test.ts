@@ -62,8 +62,8 @@ function live(history: readonly Step[]) {
 const counters = (entry: GossipEntry | undefined): string[] => (entry?.siblings ?? []).map((s) => String(s.dot.counter)).toSorted();
 
 describe('gossip: dotted version vectors', () => {
-  it('merge is commutative, associative and idempotent @slow', () => {
-    fc.assert(
+  it('merge is commutative, associative and idempotent @slow', async () => {
+    await fc.assert(
       fc.property(steps, fc.nat(), fc.nat(), fc.nat(), (history, i, j, k) => {
         const { all } = live([{ kind: 'write', to: 0, from: 0 }, ...history]);
         const pick = (at: number): GossipEntry => all[at % all.length] as GossipEntry;
@@ -78,8 +78,8 @@ describe('gossip: dotted version vectors', () => {
     );
   });
 
-  it('keeps exactly the writes that no known write replaced: none is lost, and none is kept too long', () => {
-    fc.assert(
+  it('keeps exactly the writes that no known write replaced: none is lost, and none is kept too long', async () => {
+    await fc.assert(
       fc.property(steps, (history) => {
         const { held, expected } = live(history);
 
@@ -89,8 +89,8 @@ describe('gossip: dotted version vectors', () => {
     );
   });
 
-  it('has one value of a node at most, however often it writes without having seen the others', () => {
-    fc.assert(
+  it('has one value of a node at most, however often it writes without having seen the others', async () => {
+    await fc.assert(
       fc.property(steps, (history) => {
         for (const { siblings } of live(history).all) {
           expect(new Set(siblings.map((s) => s.dot.node)).size).to.equal(siblings.length);
@@ -126,7 +126,7 @@ describe('gossip: dotted version vectors', () => {
     expect(merge(a, b)).to.deep.equal(merge(b, a));
   });
 
-  it('stays an entry that others can read, whatever liars have made of it', () => {
+  it('stays an entry that others can read, whatever liars have made of it', async () => {
     const places = fc.uniqueArray(fc.record({ node: fc.constantFrom(...nodes), held: fc.integer({ min: 1, max: 4 }), value: fc.nat(4) }), {
       selector: ({ node }) => node,
       minLength: 1,
@@ -140,7 +140,7 @@ describe('gossip: dotted version vectors', () => {
       )
       .filter(({ siblings }) => siblings.length > 0);
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(entries, { minLength: 2, maxLength: 4 }), (said) => {
         const { vector, siblings } = said.reduce((a, b) => merge(a, b));
 
@@ -244,8 +244,8 @@ describe('gossip: the resolver', () => {
     .map(({ node, number, observer, ...rest }) => sibling(dot(node, number), { ...rest, role: observer ? 'observer' : 'owner' }));
   const distinct = fc.uniqueArray(candidates, { minLength: 1, maxLength: 6, selector: (s) => `${s.dot.node}/${s.dot.counter}` });
 
-  it('chooses the same winner in whatever order the values came', () => {
-    fc.assert(
+  it('chooses the same winner in whatever order the values came', async () => {
+    await fc.assert(
       fc.property(distinct, fc.nat(), (siblings, turn) => {
         const turned = [...siblings.slice(turn % siblings.length), ...siblings.slice(0, turn % siblings.length)].toReversed();
 
@@ -254,8 +254,8 @@ describe('gossip: the resolver', () => {
     );
   });
 
-  it('is a total order', () => {
-    fc.assert(
+  it('is a total order', async () => {
+    await fc.assert(
       fc.property(distinct, (siblings) => {
         for (const a of siblings) {
           for (const b of siblings) {

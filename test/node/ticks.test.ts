@@ -27,7 +27,7 @@ describe('node: ticks', () => {
 });
 
 function spin(ms: number) {
-  for (const startMs = performance.now(); performance.now() < startMs + ms; );
+  for (const startMs = performance.now(); performance.now() < startMs + ms;);
 }
 
 /** Starts ticks, sends a frame and calls `beBusy`. Returns what happened up to the first tick. */

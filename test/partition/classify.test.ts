@@ -98,8 +98,8 @@ describe('partition: classes', () => {
     }
   });
 
-  it('never says of two sides that both can follow a leader, with any links', () => {
-    fc.assert(
+  it('never says of two sides that both can follow a leader, with any links', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 2 }), { minLength: 5, maxLength: 5 }), (side) => {
         const hears: Hears = (a, b) => side[all.indexOf(a)] === side[all.indexOf(b)];
         const able = all.filter((self) => after(self, hears).view().canFollow);

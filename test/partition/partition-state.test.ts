@@ -21,7 +21,7 @@ class Watcher {
   }
 
   run(forMs: number, hears: Hears, dead: readonly NodeId[] = []): string[] {
-    for (const endMs = this.observer.nowMs + forMs; this.observer.nowMs < endMs; ) {
+    for (const endMs = this.observer.nowMs + forMs; this.observer.nowMs < endMs;) {
       this.observer.run(50, hears, dead);
       if (this.watch.observe(this.observer.view(), this.observer.nowMs)) this.states.push(this.watch.standing.state);
     }

@@ -39,8 +39,8 @@ describe('partition: the graph of which node hears which', () => {
     });
   };
 
-  it('finds exactly the maximal cliques, as trying all sets does', () => {
-    fc.assert(
+  it('finds exactly the maximal cliques, as trying all sets does', async () => {
+    await fc.assert(
       fc.property(anyGraph, (input) => {
         const graph = build(input);
         const { nodes: all } = graph;
@@ -54,8 +54,8 @@ describe('partition: the graph of which node hears which', () => {
     );
   });
 
-  it('finds cliques greedily in larger graphs: true ones, maximal ones, and one for every node', () => {
-    fc.assert(
+  it('finds cliques greedily in larger graphs: true ones, maximal ones, and one for every node', async () => {
+    await fc.assert(
       fc.property(anyGraph, (input) => {
         const graph = build(input);
         const isUp = (i: number, j: number): boolean => graph.isUp(nodeId(`n${i + 1}`), nodeId(`n${j + 1}`));

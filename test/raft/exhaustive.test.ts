@@ -60,7 +60,7 @@ describe('raft: the exhaustive check within its small bounds @slow', () => {
     });
   }
 
-  it('visits no state twice, and every state that the ordinary build reaches by chance', () => {
+  it('visits no state twice, and every state that the ordinary build reaches by chance', async () => {
     const situation = named('the rejoin entry of n2 is in flight');
     const bounds = { steps: 6, timeouts: 1, crashes: 1, losses: 1 };
     const visited = new Set<string>();
@@ -77,7 +77,7 @@ describe('raft: the exhaustive check within its small bounds @slow', () => {
 
     expect(visited.size).to.equal(states);
     const walks = fc.array(fc.nat(), { minLength: bounds.steps, maxLength: bounds.steps });
-    fc.assert(
+    await fc.assert(
       fc.property(walks, (choices) => reached.has(walk(situation, choices).nodes.map(sayNode).join('\n'))),
       { numRuns: 300 },
     );

@@ -258,8 +258,8 @@ describe('raft: joint quorums (§6)', () => {
 
   const group = fc.uniqueArray(fc.nat(6), { maxLength: 7 }).map((numbers) => numbers.map((n) => nodeId(`n${n + 1}`)));
 
-  it('is the highest index that a majority of each half has, for any numbers', () => {
-    fc.assert(
+  it('is the highest index that a majority of each half has, for any numbers', async () => {
+    await fc.assert(
       fc.property(group, group, fc.array(fc.nat(20), { minLength: 7, maxLength: 7 }), (voters, outgoing, match) => {
         const at = (id: NodeId): number => match[numberOf(id)] ?? 0;
         const hold = (half: readonly NodeId[], index: number): boolean =>
@@ -274,8 +274,8 @@ describe('raft: joint quorums (§6)', () => {
     );
   });
 
-  it('decides a vote exactly when no outstanding answer can turn it', () => {
-    fc.assert(
+  it('decides a vote exactly when no outstanding answer can turn it', async () => {
+    await fc.assert(
       fc.property(
         group.filter((voters) => voters.length > 0),
         group,

@@ -435,8 +435,8 @@ describe('raft: membership (§6, thesis §4)', () => {
 });
 
 describe('raft: safety under random faults @slow', () => {
-  it('elects one leader a term and applies one history', () => {
-    fc.assert(
+  it('elects one leader a term and applies one history', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 1_000_000 }), (seed) => {
         const random = new SeededRandom(seed);
         const network = new Network([n1, n2, n3, n4, n5], { preVote: true, checkQuorum: true });

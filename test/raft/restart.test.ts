@@ -216,10 +216,10 @@ class Storm {
 }
 
 describe('raft: safety in a storm (figure 3) @slow', () => {
-  it('elects one leader a term and applies one history through losses, repeats, reordering and crashes, and heals', () => {
+  it('elects one leader a term and applies one history through losses, repeats, reordering and crashes, and heals', async () => {
     let committed = 0;
     let restarts = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 2 ** 40 }), (seed) => {
         const storm = new Storm(seed);
 
@@ -242,7 +242,7 @@ describe('raft: safety in a storm (figure 3) @slow', () => {
     expect(restarts).to.be.greaterThan(100);
   });
 
-  it('answers every message, and keeps committed entries', () => {
+  it('answers every message, and keeps committed entries', async () => {
     const index = fc.nat(12);
     const someone = fc.constantFrom(n2, n3, n4);
     const anyEntry = fc.record({
@@ -316,7 +316,7 @@ describe('raft: safety in a storm (figure 3) @slow', () => {
       fc.record({ type: fc.constant('ReadIndexResponse' as const), term: fc.nat(4), context: fc.nat(3), index }),
     );
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(someone, message), { maxLength: 40 }), fc.boolean(), (said, isLeader) => {
         const disk = { hardState: { currentTerm: 1, votedFor: undefined, commitIndex: 2, rejoining: 0 }, entries: logOf(1, 1, 1) };
         const raft = makeRaft(n1, three, disk, options);

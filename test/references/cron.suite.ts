@@ -59,7 +59,7 @@ const drawn = fc
   .map((fields) => fields.join(' '));
 
 describe('references: cron patterns, beside croniter', () => {
-  it('give the same dates', () => {
+  it('give the same dates', async () => {
     const named = ['@yearly', '@annually', '@monthly', '@weekly', '@daily', '@midnight', '@hourly', '@reboot', '@every 5m'];
     const rare = [
       '0/15 * * * * *',
@@ -73,7 +73,7 @@ describe('references: cron patterns, beside croniter', () => {
       '0 0 0 * *',
     ];
 
-    const differences = differencesIn([...named, ...rare, ...fc.sample(drawn, { seed, numRuns: 400 })]);
+    const differences = differencesIn([...named, ...rare, ...(await fc.sample(drawn, { seed, numRuns: 400 }))]);
 
     expect(differences.slice(0, 20), `${differences.length} differences`).to.deep.equal([]);
   });

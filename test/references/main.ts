@@ -13,5 +13,5 @@ if (spawnSync('soffice', ['--version']).status !== 0)
 if (!existsSync(join(prefix, 'bin/Rscript')))
   execFileSync('micromamba', ['create', '-y', '-p', prefix, '-c', 'conda-forge', ...packages], { stdio: 'inherit' });
 const env = { ...process.env, PATH: `${join(prefix, 'bin')}:${process.env['PATH']}` };
-const args = ['--no-config', '--exit', '-t', '600000', '-r', 'dist/src/core/polyfill.js', 'dist/test/references/*.suite.js'];
+const args = ['--no-config', '--exit', '-t', '600000', 'dist/test/references/*.suite.js'];
 process.exitCode = spawnSync('node_modules/.bin/mocha', [...args, ...process.argv.slice(2)], { env, stdio: 'inherit' }).status ?? 1;

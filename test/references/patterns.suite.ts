@@ -29,8 +29,8 @@ function attempted<T>(make: () => T): T | undefined {
 }
 
 describe("references: patterns, beside JavaScript's own", () => {
-  it('match the same texts', () => {
-    const differences = fc.sample(pattern, { seed, numRuns: 3000 }).flatMap((source) => {
+  it('match the same texts', async () => {
+    const differences = (await fc.sample(pattern, { seed, numRuns: 3000 })).flatMap((source) => {
       const theirs = attempted(() => new RegExp(source));
       // A repeated lookahead is stated below.
       if (theirs === undefined || /\(\?[=!].*\)[?+*{]/.test(source)) return [];

@@ -51,7 +51,7 @@ const drawn = fc
     }),
   )
   .filter((table) => table.length > 1);
-const tables = fc.sample(drawn, { seed, numRuns: Number(process.env['SEEDS'] ?? 60) });
+const tables = await fc.sample(drawn, { seed, numRuns: Number(process.env['SEEDS'] ?? 60) });
 
 const writeWithR = String.raw`
 for (source in Sys.glob("*.python-unix.csv")) {

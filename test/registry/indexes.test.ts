@@ -30,8 +30,8 @@ const change = fc.record({
 });
 
 /** Calls `check` after each of many random changes. Two changes share an index, as those of a batch do. */
-function afterEachChange(check: (registry: Registry, all: readonly Agent[], up: readonly Agent[]) => void): void {
-  fc.assert(
+async function afterEachChange(check: (registry: Registry, all: readonly Agent[], up: readonly Agent[]) => void): Promise<void> {
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 30, maxLength: 30 }), (changes) => {
       const registry = new Registry();
       for (const [i, { id, kind, ...step }] of changes.entries()) {
@@ -60,8 +60,8 @@ const sorted = (names: Iterable<string | undefined>): string =>
 const lengthOf = (agents: readonly Agent[]): number => agents.reduce((sum, agent) => sum + registrationLength(agent), 0);
 
 describe('registry: its indexes, after any changes', () => {
-  it('know the groups, their primaries, and their members that are up', () => {
-    afterEachChange((registry, _, up) => {
+  it('know the groups, their primaries, and their members that are up', async () => {
+    await afterEachChange((registry, _, up) => {
       const members = up.filter(({ group }) => group === 'g');
 
       expect(sorted(registry.groups())).to.equal(sorted(up.map(({ group }) => group)));
@@ -71,8 +71,8 @@ describe('registry: its indexes, after any changes', () => {
     });
   });
 
-  it('know which agents that are up are broken, may rest, or name a queue', () => {
-    afterEachChange((registry, _, up) => {
+  it('know which agents that are up are broken, may rest, or name a queue', async () => {
+    await afterEachChange((registry, _, up) => {
       const broken = up.filter(({ breaker }) => breaker === open).length;
 
       expect([registry.broken, registry.areMostBroken].join()).to.equal([broken, broken > up.length / 2].join());
@@ -81,8 +81,8 @@ describe('registry: its indexes, after any changes', () => {
     });
   });
 
-  it('know the swarms of all agents, and the capabilities of those that are up', () => {
-    afterEachChange((registry, all, up) => {
+  it('know the swarms of all agents, and the capabilities of those that are up', async () => {
+    await afterEachChange((registry, all, up) => {
       const isRedWithX = ({ capabilities, swarms }: Agent): boolean => capabilities.includes('x') && swarms.includes('red');
 
       expect([...registry.swarmsAfter('')].join()).to.equal(sorted(all.flatMap(({ swarms }) => swarms)));
@@ -95,8 +95,8 @@ describe('registry: its indexes, after any changes', () => {
     });
   });
 
-  it('know the text of all agents, and of those that are down, and the oldest of those', () => {
-    afterEachChange((registry, all) => {
+  it('know the text of all agents, and of those that are down, and the oldest of those', async () => {
+    await afterEachChange((registry, all) => {
       const down = all.filter(({ state }) => state === 'down');
 
       expect([registry.size, registry.text.all, registry.text.down].join()).to.equal([all.length, lengthOf(all), lengthOf(down)].join());

@@ -5,7 +5,7 @@ import { Registry } from '../../src/registry/registry.ts';
 import { everyAgent, idsOf, registration } from './support.ts';
 
 describe('registry: agents by capability and swarm', () => {
-  it('answers every query as a scan of all agents would, page by page', () => {
+  it('answers every query as a scan of all agents would, page by page', async () => {
     const names = fc.subarray(['x', 'y', 'z', 'w']);
     const state = fc.constantFrom('up', 'draining', 'down');
     const agents = fc.array(
@@ -19,7 +19,7 @@ describe('registry: agents by capability and swarm', () => {
       swarm: fc.option(fc.constantFrom('red', 'blue', 'green'), { nil: undefined }),
       state: fc.option(state, { nil: undefined }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(agents, query, fc.option(fc.nat(20), { nil: undefined }), (script, asked, after) => {
         const registry = new Registry();
         for (const [i, { id, isGone, ...step }] of script.entries()) {

@@ -6,9 +6,9 @@ import { SortedList } from '../../src/registry/sorted-list.ts';
 const ascending = (a: number, b: number): number => a - b;
 
 describe('registry: sorted list', () => {
-  it('has the same items as a sorted set, through additions, deletions and seeks', () => {
+  it('has the same items as a sorted set, through additions, deletions and seeks', async () => {
     const steps = fc.array(fc.record({ item: fc.nat(40), kind: fc.constantFrom('add', 'delete', 'seek') }), { maxLength: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (script) => {
         const list = new SortedList<number>(ascending);
         const model = new Set<number>();
@@ -27,9 +27,9 @@ describe('registry: sorted list', () => {
     );
   });
 
-  it('adds and deletes many items at once, across chunks and between others, and leaves a frozen view alone', () => {
+  it('adds and deletes many items at once, across chunks and between others, and leaves a frozen view alone', async () => {
     const step = fc.record({ from: fc.nat(2000), count: fc.nat(1200), stride: fc.constantFrom(1, 1, 2, 7), isAdded: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), (steps) => {
         const list = new SortedList<number>(ascending);
         const model = new Set<number>();

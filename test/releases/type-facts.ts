@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { API, type Checker, type Signature, SignatureKind, SymbolFlags, type Type } from 'typescript/unstable/sync';
+import { API, type Checker, type Signature, SignatureKind, SymbolFlags, type Type } from 'typescript/sync';
 import { defined } from '../../src/core/assert.ts';
 import type { Build } from './build.ts';
 import type { Fact } from './facts.ts';
@@ -17,7 +17,7 @@ export function typeFacts({ root, entries }: Build): readonly Fact[] {
   writeFileSync(config, JSON.stringify({ compilerOptions, files: files.map(({ file }) => file) }));
   const api = new API({ cwd });
   try {
-    const { checker, program } = defined(api.updateSnapshot({ openProjects: [config] }).getProject(config), 'the project opens');
+    const { checker, program } = defined(api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config), 'the project opens');
     const exported = files.flatMap(({ entry, file }) => {
       const module = defined(
         checker.getSymbolAtLocation(defined(program.getSourceFile(file), 'an entry is built')),

@@ -67,8 +67,10 @@ const timeless = (value: unknown): unknown =>
   JSON.parse(JSON.stringify(value, (name, part: unknown) => (['index', 'version', 'detail'].includes(name) ? undefined : part)));
 
 describe('state: the layout of a batch', () => {
-  it('gives each command as it is read singly', () => {
-    fc.assert(fc.property(runs, (run) => void expect(timeless(decoded(batch(...run)))).to.deep.equal(timeless(run.flatMap(decoded)))));
+  it('gives each command as it is read singly', async () => {
+    await fc.assert(
+      fc.property(runs, (run) => void expect(timeless(decoded(batch(...run)))).to.deep.equal(timeless(run.flatMap(decoded)))),
+    );
   });
 
   it('has a field that all commands share once', () => {
@@ -112,7 +114,7 @@ describe('state: the layout of a batch', () => {
 });
 
 describe('state: a batch', () => {
-  it('has the results, events and keys of its commands one after the other @slow', () => {
+  it('has the results, events and keys of its commands one after the other @slow', async () => {
     const steps = fc.array(fc.record({ run: runs, by: oneOf(undefined, 'ci'), once: oneOf(undefined, 'x', 'y'), copies: oneOf(1, 2) }));
     const property = fc.property(steps, (all) => {
       const [joined, single] = [prepared(), prepared()];
@@ -128,7 +130,7 @@ describe('state: a batch', () => {
       expect(seen(joined)).to.deep.equal(seen(single));
     });
 
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 
   it('keeps one result for neighbours that fare alike', () => {

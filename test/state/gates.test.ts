@@ -333,7 +333,7 @@ describe('state: the gate agent', () => {
   it('a breaker counts one bad task once, a lost agent once, and no failure that is not retryable', () => {
     const log = new WorkLog();
     log.submit('bad', { maxAttempts: 9, backoff: { baseMs: 0, factor: 1, maxMs: 0 } });
-    for (let i = 0; i < 6; i++) if (log.starts('bad')) log.fail('bad', true), log.tick();
+    for (let i = 0; i < 6; i++) if (log.starts('bad')) (log.fail('bad', true), log.tick());
     for (let i = 0; i < 9; i++) log.submit(`t${i}`);
     for (let i = 0; i < 9; i++) if (log.starts(`t${i}`) && i < 4) log.fail(`t${i}`);
     log.lose(['a1']);

@@ -177,11 +177,11 @@ describe('tasks: keys', () => {
     });
   });
 
-  it('lists by prefix, in order and page by page, as a sorted array would', () => {
+  it('lists by prefix, in order and page by page, as a sorted array would', async () => {
     const keys = fc.uniqueArray(fc.string({ unit: fc.constantFrom('a', 'b', '/', 'é', '\u{1F600}'), minLength: 1, maxLength: 4 }), {
       maxLength: 60,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         keys,
         fc.array(fc.nat()),

@@ -21,7 +21,7 @@ const clusterFiles = filesIn('end-to-end', 'attacks', 'transport/hosts', 'api');
 const simFiles = [...new Set(['dist/test/sim/long/scenarios.test.js', ...filesIn('sim/long')])];
 const otherFiles = files.filter((file) => !clusterFiles.includes(file) && !simFiles.includes(file));
 
-const setUp = ['dist/src/core/polyfill.js', 'dist/test/support/seeds.js'];
+const setUp = ['dist/test/support/seeds.js'];
 const nodeOptions = ['enable-source-maps', 'min-semi-space-size=64', 'max-semi-space-size=64'];
 const shared = {
   require: [...setUp, 'dist/test/support/leaks.js', 'dist/test/support/processes/daemon-logs.js'],

@@ -46,7 +46,7 @@ export class Observer {
   }
 
   run(forMs: number, hears: Hears, dead: readonly NodeId[] = []): void {
-    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) {
       this.nowMs += 50;
       this.#seq++;
       for (const node of this.#telling(hears, dead))

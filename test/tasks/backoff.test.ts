@@ -13,13 +13,13 @@ describe('tasks: backoff', () => {
       expect(waits[i]).to.be.within((nominal * 3) / 4, nominal);
   });
 
-  it('is a whole number within bounds for every backoff, and the same whenever it is asked for', () => {
+  it('is a whole number within bounds for every backoff, and the same whenever it is asked for', async () => {
     const backoff = fc.record({
       baseMs: fc.nat(100_000),
       factor: fc.double({ min: 1, max: 1_000, noNaN: true }),
       maxMs: fc.nat(10_000_000),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(backoff, fc.integer({ min: 1, max: 1_000_000 }), (each, attempt) => {
         const wait = backoffMs(task, attempt, each);
 

@@ -723,9 +723,9 @@ const successDespiteCancel = (['RegisterAgent', 'SubmitTask', 'Schedule', 'Cance
 const retryAfterCancel = (['SubmitTask', 'CancelTask', 'RetryTask'] as const).map((op): Step => Object.assign({ op }, plainStep));
 
 describe('tasks: invariants T1 to T8 @slow', () => {
-  it('hold after every entry of random logs', () => {
+  it('hold after every entry of random logs', async () => {
     const reached = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(steps, { minLength: 100, maxLength: 300, size: 'max' }), (script) => {
         const state = new ClusterState(limits);
         let ts = startTs;
@@ -751,8 +751,8 @@ describe('tasks: invariants T1 to T8 @slow', () => {
     for (const way of ways.split(' ')) expect([...reached], way).to.include(way);
   });
 
-  it('T7: the same log makes the same state, results and events, also through a snapshot in its middle', () => {
-    fc.assert(
+  it('T7: the same log makes the same state, results and events, also through a snapshot in its middle', async () => {
+    await fc.assert(
       fc.property(fc.array(steps, { minLength: 100, maxLength: 300, size: 'max' }), fc.nat(), (script, cut) => {
         const first = new ClusterState(limits);
         const log: LogEntry[] = [];
@@ -786,8 +786,8 @@ describe('tasks: invariants T1 to T8 @slow', () => {
     );
   });
 
-  it('a frozen state stays as it was, however its records are taken between the commands that follow', () => {
-    fc.assert(
+  it('a frozen state stays as it was, however its records are taken between the commands that follow', async () => {
+    await fc.assert(
       fc.property(fc.array(steps, { minLength: 50, maxLength: 200, size: 'max' }), fc.nat(), fc.nat(5), (script, cut, perStep) => {
         const state = new ClusterState(limits);
         const at = cut % script.length;
@@ -821,8 +821,8 @@ describe('tasks: invariants T1 to T8 @slow', () => {
     );
   });
 
-  it('time-driven moves come to an end: after enough Ticks the leader has nothing due', () => {
-    fc.assert(
+  it('time-driven moves come to an end: after enough Ticks the leader has nothing due', async () => {
+    await fc.assert(
       fc.property(fc.array(steps, { minLength: 20, maxLength: 80, size: 'max' }), (script) => {
         const state = new ClusterState(limits);
         let ts = startTs;

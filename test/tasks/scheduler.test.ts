@@ -355,13 +355,13 @@ describe('tasks: scheduler', () => {
     expect([before, after]).to.deep.equal([[], ['t1→a2']]);
   });
 
-  it('everything it chooses is accepted by apply at that moment, and nothing is left that could have been chosen', () => {
+  it('everything it chooses is accepted by apply at that moment, and nothing is left that could have been chosen', async () => {
     const capabilities = fc.subarray(['x', 'y', 'z']);
     const agents = fc.array(fc.record({ capabilities, concurrency: fc.integer({ min: 1, max: 3 }), ahead: fc.nat(2), slots: fc.nat(6) }), {
       maxLength: 6,
     });
     const tasks = fc.array(fc.record({ requires: capabilities, priority: fc.nat(9) }), { maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(agents, tasks, (workers, work) => {
         const log = new Log();
         for (const [i, worker] of workers.entries()) log.must(registration({ ...worker, agent: agentId(`a${i}`) }));

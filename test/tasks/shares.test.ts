@@ -180,7 +180,7 @@ describe('tasks: shares of queues', () => {
     expect(trials).to.deep.equal(good);
   });
 
-  it('chooses only what apply accepts, also while earlier assignments are in flight @slow', () => {
+  it('chooses only what apply accepts, also while earlier assignments are in flight @slow', async () => {
     const budget = { units: { usd: { limit: 3, reserve: 1 } } };
     const settings = { plain: {}, few: { maxRunning: 2 }, slow: { rate: { count: 1, perMs: 1000, burst: 2 } }, poor: { budget } };
     const options = fc.option(fc.record({ key: fc.constantFrom('k', 'l'), inOrder: fc.boolean() }), { nil: undefined, freq: 2 });
@@ -192,7 +192,7 @@ describe('tasks: shares of queues', () => {
     });
     const step = fc.record({ tasks: fc.array(task, { maxLength: 5 }), limit: fc.nat(4), isApplied: fc.boolean() });
     let accepted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 8, maxLength: 12 }), (steps) => {
         const leader = new BareLeader();
         for (const [queue, each] of Object.entries(settings)) leader.setQueue(queue, each);

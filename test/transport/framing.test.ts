@@ -28,11 +28,11 @@ describe('transport: framing', () => {
     expect(end).to.equal(target.length);
   });
 
-  it('finds the same frames however the bytes were cut into chunks', () => {
+  it('finds the same frames however the bytes were cut into chunks', async () => {
     const frames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { minLength: 1, maxLength: 20 });
     const cuts = fc.array(fc.nat({ max: 900 }), { maxLength: 30 });
 
-    fc.assert(
+    await fc.assert(
       fc.property(frames, cuts, (sent, places) => {
         const received: number[][] = [];
         const reader = new FrameReader(40, (frame) => received.push([...frame]));
@@ -114,10 +114,10 @@ describe('transport: the queue of what waits for a peer', () => {
     expect(sizes).to.deep.equal([28, 14, 104, 5]);
   });
 
-  it('stays within its bounds whatever is pushed and taken', () => {
+  it('stays within its bounds whatever is pushed and taken', async () => {
     const steps = fc.array(fc.oneof(fc.integer({ min: 1, max: 50 }), fc.constant(0)), { maxLength: 300 });
 
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (sizes) => {
         const queue = new SendQueue(limits({ maxFrameBytes: 50, maxQueuedFrames: 5, maxQueuedBytes: 120, maxBatchBytes: 60 }));
         let pushed = 0;

@@ -162,13 +162,13 @@ describe('verify: a certificate file by the genesis alone @slow', () => {
       expect(codes(text)).to.deep.equal(['malformed']);
   });
 
-  it('gives a verdict on any JSON, whatever it holds and however deep', () => {
+  it('gives a verdict on any JSON, whatever it holds and however deep', async () => {
     const file = JSON.parse(fileOf());
     const deep = `${'['.repeat(500_000)}${']'.repeat(500_000)}`;
 
     expect(codes(`{"certificate":"${file.certificate}","kind":${deep}}`)).to.deep.equal(['malformed']);
     expect(codes(deep)).to.deep.equal(['malformed']);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...Object.keys(file)), fc.jsonValue(), (field, value) => {
         const changed = JSON.stringify({ ...file, [field]: value });
 

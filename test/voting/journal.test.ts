@@ -34,9 +34,9 @@ const keys = fc.constantFrom('s1', 's2', 's3', 's4', 'l1', 'l2').map(lettersOf);
 const changes: fc.Arbitrary<VoteChange> = fc.record({ key: keys, value: fc.option(fc.uint8Array({ maxLength: 20 }), { nil: undefined }) });
 
 describe("node: the votes' journal", () => {
-  it('holds after every write and every restart what the changes say', () => {
+  it('holds after every write and every restart what the changes say', async () => {
     const write = fc.record({ changes: fc.array(changes, { maxLength: 6 }), restarts: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(write, { maxLength: 30 }), (writes) => {
         const [expected, store] = [new Records(), new Records()];
         let journal = new Journal([], isShortLived);

@@ -235,7 +235,7 @@ export class LoneMember {
   }
 
   pass(ms: number, stepMs = tickMs): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs = Math.min(endMs, this.nowMs + stepMs);
       this.votes.tick();
       this.settle();

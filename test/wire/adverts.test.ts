@@ -37,9 +37,9 @@ describe('wire: adverts by themselves', () => {
     expect(decodeAdvert(places, Uint8Array.of(0x91, 2))).to.equal('version');
   });
 
-  it('never make the reader throw, whatever bytes come', () => {
+  it('never make the reader throw, whatever bytes come', async () => {
     const sample = encodeAdvert(places, advert);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(400), fc.nat(255)), { minLength: 1, maxLength: 4 }), (changes) => {
         const bytes = Uint8Array.from(sample);
         for (const [at, value] of changes) bytes[at % bytes.length] = value;

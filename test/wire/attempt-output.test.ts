@@ -7,12 +7,12 @@ import { offsetAfter, pieceOf, textOfPiece } from '../../src/wire/output.ts';
 const rangesOf = (output: AttemptOutput) => output.piecesFrom(0).map((piece) => [piece.offset, offsetAfter(piece)]);
 
 describe('wire: the output of an attempt', () => {
-  it('joins pieces that come in any order and overlap, and leaves gaps open', () => {
+  it('joins pieces that come in any order and overlap, and leaves gaps open', async () => {
     const characters = Array.from('aö€😀bc€öd😀efg');
     const place = fc.nat(characters.length);
     const between = (from: number, to: number): string => characters.slice(from, to).join('');
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(place, place)), (ranges) => {
         const output = new AttemptOutput();
         for (const [from, to] of ranges) if (from < to) output.add(pieceOf(Buffer.byteLength(between(0, from)), between(from, to)));

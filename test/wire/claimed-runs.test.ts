@@ -14,7 +14,7 @@ describe('wire: the answer to a claim in runs', () => {
     ]);
   });
 
-  it('brings the same tasks as an answer with a record for each', () => {
+  it('brings the same tasks as an answer with a record for each', async () => {
     const fields = {
       taskId: fc.string(),
       type: fc.constantFrom('a', 'b'),
@@ -29,6 +29,6 @@ describe('wire: the answer to a claim in runs', () => {
 
       expect(tasksOf(runs)).to.deep.equal(unpack(pack(tasks)));
     });
-    fc.assert(property, { numRuns: 200, seed: 1 });
+    await fc.assert(property, { numRuns: 200, seed: 1 });
   });
 });

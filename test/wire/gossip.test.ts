@@ -77,8 +77,8 @@ const headerOf = (count: number) => ({ origin: names[0] as NodeId, epoch: 9, low
 const plain = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
 
 describe('wire: gossip', () => {
-  it('reads back every message as it was', () => {
-    fc.assert(
+  it('reads back every message as it was', async () => {
+    await fc.assert(
       fc.property(messages, (message) => {
         expect(decodeGossip(cluster, encodeGossip(cluster, message))).to.deep.equal({ message, hops: 0 });
       }),
@@ -96,8 +96,8 @@ describe('wire: gossip', () => {
     expect([{}, { vector: [dot, dot] }, { stamp: 2 ** 53 }].map(isTaken)).to.deep.equal([true, false, false]);
   });
 
-  it('reads back a batch as it was, and its signature is good', () => {
-    fc.assert(
+  it('reads back a batch as it was, and its signature is good', async () => {
+    await fc.assert(
       fc.property(updates, fc.nat(255), (list, hops) => {
         const sealer = sealerOf(names[0] as NodeId);
         const sealed = sealer.seal(headerOf(list.length), list);
@@ -137,8 +137,8 @@ describe('wire: gossip', () => {
     expect(decodeGossip(cluster, encodeBatchFrame(cluster, sealed, 0))).to.equal(undefined);
   });
 
-  it('never throws, whatever the bytes, and takes nothing that is beyond the bounds @slow', () => {
-    fc.assert(
+  it('never throws, whatever the bytes, and takes nothing that is beyond the bounds @slow', async () => {
+    await fc.assert(
       fc.property(messages, fc.nat(), fc.nat(255), (message, at, byte) => {
         const frame = plain(encodeGossip(cluster, message));
         frame[at % frame.length] = byte;
@@ -153,7 +153,7 @@ describe('wire: gossip', () => {
       }),
       { numRuns: 1000 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => decodeGossip(cluster, bytes) === undefined || isGossipFrame(bytes)),
     );
   });

@@ -53,7 +53,7 @@ describe('wire: plain msgpack', () => {
     expect(typeof unpack(map)).to.equal('object');
   });
 
-  it('decodes the same without the native part of msgpackr, also a byte order mark @slow', () => {
+  it('decodes the same without the native part of msgpackr, also a byte order mark @slow', async () => {
     const text = fc.oneof(fc.string({ unit: 'binary', maxLength: 80 }), fc.constantFrom('\ufeff', `\ufeff${'a'.repeat(100)}`, '__proto__'));
     const plain = fc.letrec((tie) => ({
       value: fc.oneof(
@@ -69,7 +69,7 @@ describe('wire: plain msgpack', () => {
       ),
     })).value;
 
-    fc.assert(
+    await fc.assert(
       fc.property(plain, (value) => {
         // Without the bytes before it, `unpack` would give a small value to `readPlain` too.
         const bytes = Buffer.concat([Buffer.alloc(64), pack(value)]);

@@ -39,9 +39,9 @@ describe('wire: frames of partitions', () => {
     expect(decodePartitionFrame(7, places, of(maxIncarnation + 1))).to.equal('malformed');
   });
 
-  it('never make the reader throw, whatever bytes come', () => {
+  it('never make the reader throw, whatever bytes come', async () => {
     const samples = frames.map((frame) => encodePartitionFrame(7, places, frame));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(samples.length - 1), fc.array(fc.tuple(fc.nat(400), fc.nat(255)), { maxLength: 4 }), (which, changes) => {
         const bytes = Uint8Array.from(samples[which] ?? []);
         for (const [at, value] of changes) bytes[1 + (at % (bytes.length - 1))] = value;

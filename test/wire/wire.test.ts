@@ -282,8 +282,8 @@ describe('wire: commands in the log', () => {
     expect(decodeSessionCommand(pack([1, 1, 0, null, { toString: 1, valueOf: 1 }]))).to.be.instanceOf(Flaw);
   });
 
-  it('never throws on any bytes', () => {
-    fc.assert(
+  it('never throws on any bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decodeSessionCommand(bytes);
         decodeEntry(bytes);
@@ -293,9 +293,9 @@ describe('wire: commands in the log', () => {
     );
   });
 
-  it('never throws on a command with one byte changed, and what it yields is a command', () => {
+  it('never throws on a command with one byte changed, and what it yields is a command', async () => {
     const originals = commands.map((command) => encodeSessionCommand(named(command)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(originals.length - 1), fc.nat(), fc.nat(255), (which, at, byte) => {
         const bytes = new Uint8Array(originals[which] ?? []);
         bytes[at % bytes.length] = byte;
@@ -306,11 +306,11 @@ describe('wire: commands in the log', () => {
     );
   });
 
-  it('finds what only a later release knows in an entry, and nothing else', () => {
+  it('finds what only a later release knows in an entry, and nothing else', async () => {
     const written = commands.map((command) => encodeSessionCommand(named(command)));
     expect(laterCommandIn(encodeEntry(1, written))).to.equal(undefined);
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...written), fc.nat(9), fc.nat(255), (command, place, byte) => {
         const changed = command.slice();
         changed[place] = byte;
@@ -398,9 +398,9 @@ describe('wire: frames between nodes', () => {
     expect(frame).to.deep.equal({ kind: 'raft', unixMs: 1_700_000_000_000, messages });
   });
 
-  it('never throws on a frame with one byte changed', () => {
+  it('never throws on a frame with one byte changed', async () => {
     const originals = frames.map((frame) => encodeFrame(7, frame));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(originals.length - 1), fc.nat(), fc.nat(255), (which, at, byte) => {
         const bytes = new Uint8Array(originals[which] ?? []);
         bytes[at % bytes.length] = byte;

@@ -53,8 +53,6 @@ export async function startJobWorker(address: EngineAddress, concurrency: number
     worker.onTask('job', ({ payload }, { step }) => job(Object(payload), step));
     await worker.start();
   } else if (address.engine === 'restate') {
-    // The SDK needs `Promise.withResolvers` of Node.js 22.
-    await import('../../src/core/polyfill.ts');
     process.env['RESTATE_LOGGING'] = 'ERROR';
     const sdk: RestateSdk = requireIn(address.peers)('@restatedev/restate-sdk');
     const service = sdk.service({

@@ -68,7 +68,7 @@ const { metafile } = await build({
   splitting: true,
   format: 'esm',
   platform: 'node',
-  target: 'node20.19',
+  target: 'node26',
   // Errors and logs show the names of classes, which the bundler would change.
   keepNames: true,
   // This entry of msgpackr doesn't look for its native add-on.

@@ -7,7 +7,7 @@ rm -rf dist/bundle dist/metafiles
 esbuild daemon/main.ts daemon/launch.ts daemon/bench/gossip-hosts.ts daemon/bench/idle-agents.ts \
   daemon/bench/queue-worker.ts daemon/node/faults/reviver.ts src/executor/process/reaper.ts \
   src/executor/process/deadline-keeper.ts \
-  --bundle --splitting --format=esm --platform=node --target=node20.19 \
+  --bundle --splitting --format=esm --platform=node --target=node26 \
   --external:level --external:msgpackr \
   --minify-syntax --minify-whitespace --line-limit=200 \
   --banner:js="const require=process.getBuiltinModule('module').createRequire(import.meta.url);" \
@@ -15,7 +15,7 @@ esbuild daemon/main.ts daemon/launch.ts daemon/bench/gossip-hosts.ts daemon/benc
   --entry-names=[name] --outdir=dist/bundle --metafile=dist/metafiles/commands.json --log-level=warning
 # `quorate start` as one function, which daemon/launch.ts calls. Fastify's compilers and `inject` are never loaded.
 esbuild daemon/start-main.ts \
-  --bundle --format=cjs --platform=node --target=node20.19 --supported:dynamic-import=false \
+  --bundle --format=cjs --platform=node --target=node26 --supported:dynamic-import=false \
   --external:level --external:msgpackr \
   --external:@fastify/ajv-compiler --external:@fastify/fast-json-stringify-compiler --external:light-my-request \
   --minify-syntax --minify-whitespace --line-limit=200 \

@@ -1,7 +1,6 @@
 // `npm run test:mutation -- FOLDER`: puts small bugs into the sources, one at a time, and prints those that the quick
 // tests of the same folder don't notice. docs/internals/mutation.md has the method.
 
-import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -9,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
 import { mutatorsFrom, type SyntaxPath } from './mutators.ts';
 import { compiledName, fileOf, makeSandbox, type Source } from './sandbox.ts';
-import { isRecent, loadStryker, type MutantResult, recentNodeOnPath, type Stryker } from './stryker.ts';
+import { loadStryker, type MutantResult, type Stryker } from './stryker.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const home = join(root, 'dist-mutation');
@@ -167,14 +166,4 @@ async function measure(paths: readonly string[], options: Options): Promise<void
 }
 
 program.parse();
-if (isRecent(process.version)) await measure(program.args, program.opts<Options>());
-else {
-  const node =
-    recentNodeOnPath() ??
-    program.error(
-      `StrykerJS needs Node.js 22.15 or later, and this is ${process.version}. Add a newer one to PATH, at any place.\n` +
-        'For example: micromamba create -p ~/node24 -c conda-forge nodejs=24 && export PATH=$PATH:~/node24/bin',
-    );
-  const env = { ...process.env, PATH: `${join(node, '..')}:${process.env['PATH']}` };
-  process.exitCode = spawnSync(node, ['--no-warnings', ...process.argv.slice(1)], { stdio: 'inherit', env }).status ?? 1;
-}
+await measure(program.args, program.opts<Options>());

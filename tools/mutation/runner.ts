@@ -1,21 +1,14 @@
 // A test runner for Stryker, whose own can't load mocha 12. It runs in a process that Stryker starts, in the sandbox.
 // It tries first the tests that have noticed the last bugs, and needs no new process after an endless loop.
 
-import * as modules from 'node:module';
+import { readFileSync } from 'node:fs';
+import { registerHooks } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { Script } from 'node:vm';
 import { configureGlobal } from 'fast-check';
 import Mocha from 'mocha';
 import { firstSeed } from '../../test/support/seeds.ts';
-
-/** The types of Node.js 20 lack this function. */
-const recent = modules as typeof modules & {
-  registerHooks(hooks: {
-    resolve(name: string, context: unknown, next: (name: string, context: unknown) => { url: string }): unknown;
-    load(url: string, context: unknown, next: (url: string, context: unknown) => { source: unknown }): unknown;
-  }): void;
-};
 
 /** Stryker's code in the sources counts its coverage in this global object. */
 const counts = '__stryker__';
@@ -34,14 +27,16 @@ const withoutCounting = (source: string): string =>
 let loads = 0;
 let isCounting = false;
 const sandbox = pathToFileURL('dist/').href;
-recent.registerHooks({
+registerHooks({
   resolve(name, context, next) {
     const found = next(name, context);
     return found.url.startsWith(sandbox) ? { ...found, url: `${found.url}?${loads}` } : found;
   },
   load(url, context, next) {
     const found = next(url, context);
-    return url.startsWith(`${sandbox}src/`) && !isCounting ? { ...found, source: withoutCounting(String(found.source)) } : found;
+    return url.startsWith(`${sandbox}src/`) && !isCounting
+      ? { ...found, source: withoutCounting(readFileSync(new URL(url), 'utf8')) }
+      : found;
   },
 });
 
@@ -61,7 +56,7 @@ async function testsOf(file: string): Promise<Mocha.Test[]> {
   if (known !== undefined) return known;
   const mocha = new Mocha({ timeout: 0 });
   mocha.suite.emit('pre-require', globalThis, file, mocha);
-  for (const url of [`${sandbox}src/core/polyfill.js`, pathToFileURL(file).href]) await import(url);
+  await import(pathToFileURL(file).href);
   const tests: Mocha.Test[] = [];
   mocha.suite.eachTest((test) => void (test.isPending() || test.fullTitle().includes('@slow') || tests.push(test)));
   loaded.set(file, tests);

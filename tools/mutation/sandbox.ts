@@ -2,12 +2,9 @@
 // read with the API of an older TypeScript.
 
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import * as modules from 'node:module';
+import { stripTypeScriptTypes } from 'node:module';
 import { join } from 'node:path';
 import type { SyntaxPath } from './mutators.ts';
-
-/** The types of Node.js 20 lack this function. */
-const recent = modules as typeof modules & { stripTypeScriptTypes(source: string): string };
 
 export interface Source {
   /** The TypeScript file, from the project's root. */
@@ -21,7 +18,7 @@ export const compiledName = (file: string): string => join('dist', file.replace(
 
 /** Types become spaces, so lines and columns are those of the source. The last comment names the file. */
 function sourceOf(root: string, file: string): Source {
-  const stripped = recent.stripTypeScriptTypes(readFileSync(join(root, file), 'utf8'));
+  const stripped = stripTypeScriptTypes(readFileSync(join(root, file), 'utf8'));
   return { file, name: compiledName(file), content: `${stripped.replaceAll(/(from '\.[^']*)\.ts'/g, "$1.js'")}//${file}\n` };
 }
 

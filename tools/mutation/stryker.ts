@@ -1,13 +1,13 @@
-// Installs StrykerJS on demand, and loads it. It needs a newer Node.js than the project does, so it is no dependency.
+// Installs StrykerJS on demand, and loads it. Only `test:mutation` needs it, so it is no dependency.
 
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Mutator } from './mutators.ts';
 
 /** Exact, because `mutators` below is a list inside Stryker, and `runner.ts` knows the code that Stryker writes. */
-const version = '10.1.1';
+const version = '10.3.0';
 
 export interface Place {
   readonly line: number;
@@ -29,19 +29,6 @@ export interface Stryker {
   /** Shows each node of these files to the mutators. */
   visit(files: readonly { name: string; content: string }[]): Promise<void>;
   run(options: object): Promise<MutantResult[]>;
-}
-
-/** Stryker needs Node.js 22, and `registerHooks` needs 22.15. */
-export function isRecent(nodeVersion: string): boolean {
-  const [major = 0, minor = 0] = nodeVersion.replace('v', '').split('.').map(Number);
-  return major > 22 || (major === 22 && minor >= 15);
-}
-
-export function recentNodeOnPath(): string | undefined {
-  return (process.env['PATH'] ?? '')
-    .split(delimiter)
-    .map((folder) => join(folder, 'node'))
-    .find((node) => existsSync(node) && isRecent(spawnSync(node, ['--version'], { encoding: 'utf8' }).stdout ?? ''));
 }
 
 function install(folder: string): void {

@@ -1,4 +1,3 @@
-import '../../src/core/polyfill.ts';
 import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
 import { createClient } from '../../src/client/index.ts';

@@ -22,7 +22,7 @@ export async function findRows(id: string, filter: Query, cursor: string, goesOn
 }
 
 async function* pagesOf(id: string): AsyncGenerator<Rows['items']> {
-  for (let cursor: string | undefined = '0'; cursor !== undefined; ) {
+  for (let cursor: string | undefined = '0'; cursor !== undefined;) {
     const page: Rows = await get(`${batchPath(id)}/rows`, { cursor, limit: 1000 });
     yield page.items;
     cursor = page.cursor;

@@ -109,7 +109,7 @@ const sliceMs = 100;
 export async function burn(percent: number, ended: AbortSignal): Promise<void> {
   const busyMs = (sliceMs * percent) / 100;
   while (!ended.aborted) {
-    for (const endMs = performance.now() + busyMs; performance.now() < endMs; );
+    for (const endMs = performance.now() + busyMs; performance.now() < endMs;);
     await pause(sliceMs - busyMs, ended);
   }
 }

@@ -104,7 +104,7 @@ export class SchedulerChecker {
   /** Runs rounds until one stays below its limit. The choices of earlier ones are in flight. */
   #choose(state: ClusterState, model: SchedulerModel): readonly Assignment[] {
     const all: Assignment[] = [];
-    for (let isFull = hasWork(state); isFull; ) {
+    for (let isFull = hasWork(state); isFull;) {
       const [limit, inFlight] = [1 + this.#random.below(8), new Map(all.map(({ task, agent }) => [task, agent]))];
       // Each choice is judged by those before it, so none may move up.
       const chosen = schedule(state, model.claims, state.ts, inFlight, limit, { memory: this.#memory, windowSize: 1 });

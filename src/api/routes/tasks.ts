@@ -305,7 +305,7 @@ async function purgeDead(
   const { submit, turn } = context;
   const index = await beginningOf(node, ['purge', type, queue], context);
   let purged = 0;
-  for (let after: number | undefined = 0; after !== undefined && after < index + 1; ) {
+  for (let after: number | undefined = 0; after !== undefined && after < index + 1;) {
     // Thousands of requests may get their read point together, and a page without a match waits for nothing else.
     await turn();
     const { items, next } = node.state().tasks.list({ state: 'dead', type, queue, agent: undefined }, after, purgedAtOnce);

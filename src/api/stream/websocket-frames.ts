@@ -18,7 +18,7 @@ export class WebSocketFrames {
   /** Returns whether a message ends in these bytes. */
   read(bytes: Uint8Array): boolean {
     let hasEnd = false;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const skipped = Math.min(this.#left, bytes.length - at);
       at += skipped;
       this.#left -= skipped;

@@ -47,8 +47,7 @@ export type FrameRefusal =
   | 'replayed';
 
 type Opened =
-  | { readonly ok: true; readonly from: MemberIndex; readonly payload: Uint8Array }
-  | { readonly ok: false; readonly refusal: FrameRefusal };
+  { readonly ok: true; readonly from: MemberIndex; readonly payload: Uint8Array } | { readonly ok: false; readonly refusal: FrameRefusal };
 
 interface Generation {
   readonly generation: number;

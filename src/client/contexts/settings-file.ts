@@ -22,7 +22,7 @@ export function settingsBytes(path: string): Buffer | undefined {
   const file = openSync(path, 'r');
   try {
     const pieces: Buffer[] = [];
-    for (let length = 0; length <= maxSettingsBytes; ) {
+    for (let length = 0; length <= maxSettingsBytes;) {
       const piece = Buffer.alloc(65_536);
       const read = readSync(file, piece);
       if (read === 0) return Buffer.concat(pieces);

@@ -227,7 +227,7 @@ export class Http {
     const { init } = first;
     const endMs = first.waitEndsMs + (init.patienceMs ?? 0) + (init.timeoutMs ?? timeoutMs);
     let hasBroken = false;
-    for (let call = first; ; ) {
+    for (let call = first; ;) {
       try {
         return await this.#tryNodes(call);
       } catch (error) {

@@ -22,7 +22,7 @@ export async function* merged<T>(sources: readonly AsyncIterator<T>[], end: () =
     });
   try {
     for (const source of sources) void ask(source);
-    for (let open = sources.length; open > 0; ) {
+    for (let open = sources.length; open > 0;) {
       const next = arrived.shift()?.();
       if (next === undefined) await woken();
       else if (next.result.done === true) open--;

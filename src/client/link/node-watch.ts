@@ -41,7 +41,7 @@ export class NodeWatch {
   }
 
   async #watch(endpoint: string, { requests, over: { signal } }: Watched): Promise<void> {
-    for (let unready = 0; ; ) {
+    for (let unready = 0; ;) {
       await pause(this.#timers, watchMs, signal);
       if (signal.aborted) return;
       const found = await this.#look(endpoint, signal);

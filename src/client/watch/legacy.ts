@@ -51,7 +51,7 @@ async function pageAfter(reader: CellReader, { key, index, version }: KeyEvent):
 async function listing(reader: CellReader, prefix: string, purpose: 'changes' | 'whole'): Promise<PrefixPage & { readonly mark: number }> {
   const status = await answerOf<{ readonly appliedIndex: number }>(reader, '/v1/status');
   const changes: KeyRecord[] = [];
-  for (let cursor: string | undefined; ; ) {
+  for (let cursor: string | undefined; ;) {
     const query = { prefix, limit: 1000, cursor };
     const page = await answerOf<{ readonly items: readonly KeyRecord[]; readonly cursor?: string }>(reader, '/v1/kv', query);
     if (status === undefined || page === undefined) throw new QuorateError(failure('not_found', 'this endpoint serves no keys'));

@@ -58,7 +58,7 @@ export const pollFeed = <State>(polled: Polled<State>, shown?: number): Feed<Sta
 
 async function* states<State>(polled: Polled<State>, shown: number | undefined): AsyncGenerator<State | Proof> {
   const polls = new LongPolls(polled);
-  for (let index = shown; ; ) {
+  for (let index = shown; ;) {
     const known = index;
     const { answer, proof } = await polls.next((waitMs) =>
       polled.read(known === undefined || waitMs === undefined ? {} : { index: known, waitMs }),

@@ -86,7 +86,7 @@ async function* marksOf(
 async function* servedPages(reader: CellReader, prefix: string, first: WatchAnswer | undefined): AsyncGenerator<PrefixPage | Proof> {
   const polls = new LongPolls(reader, reader.cell);
   if (first !== undefined) yield first;
-  for (let cursor = first?.cursor; ; ) {
+  for (let cursor = first?.cursor; ;) {
     const query = { prefix, cursor };
     const { answer, proof } = await polls.next((waitMs) => answerOf<WatchAnswer>(reader, watchPath, query, waitMs));
     if (answer === undefined) return;

@@ -66,7 +66,7 @@ export class Claimer {
     const cell = registration.cell ?? 0;
     const window = new ClaimWindow(client, cell);
     this.#loops.add(registration);
-    for (let failures = 0; !stopping.aborted; ) {
+    for (let failures = 0; !stopping.aborted;) {
       const { room } = runner;
       if (room <= 0 || !registration.mayClaim || (window.isSlow && !runner.haveAllBegun)) {
         await changes.wait();

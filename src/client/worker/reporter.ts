@@ -212,7 +212,7 @@ export class Reporter {
   async #sendAfterWholeOutput(sending: Sending): Promise<void> {
     const { attempt } = sending;
     const { surroundings, closed } = this.#parts.client;
-    for (let sendingMs = 0; attempt.news.untaken > 0 && !this.#isOver(attempt); ) {
+    for (let sendingMs = 0; attempt.news.untaken > 0 && !this.#isOver(attempt);) {
       if (sendingMs >= catchUpMs) attempt.news.skipAhead();
       const sentMs = this.#nowMs;
       const outcome = await this.#sendPiece(attempt);

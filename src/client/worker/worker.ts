@@ -199,7 +199,6 @@ export class Worker {
     });
     if (this.#client.closed.aborted) this.#end();
     if (this.#isLeaving()) throw new QuorateError(failure('aborted', 'the worker ended while it started'));
-    // Not the option `signal` of a listener: after a garbage collection, Node.js 20 removes only the newest such one.
     this.#client.closed.addEventListener('abort', this.#end);
     const others = this.#joinOtherCells(first);
     this.#claimWhereRegistered();

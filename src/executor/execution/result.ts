@@ -94,7 +94,7 @@ function refusal({ bytes, droppedBytes }: Printed, why: string): FatalTaskError 
 /** Returns the longest end of a text whose JSON fits. */
 function tailOf(text: string): string {
   let tail = text.slice(-maxResultLength);
-  for (let excess = 1; excess > 0; ) {
+  for (let excess = 1; excess > 0;) {
     excess = JSON.stringify(tail).length - maxResultLength;
     // A character has up to six characters in JSON, so a sixth of the excess never cuts too much.
     if (excess > 0) tail = tail.slice(Math.ceil(excess / 6));

@@ -85,7 +85,7 @@ export class ForgeHttp {
   /** The items of all pages, or up to the first page for which `isEnough` holds. */
   async list<T>(path: string, query: string, page: z.ZodType<T[]>, isEnough?: (items: readonly T[]) => boolean): Promise<T[]> {
     const items: T[] = [];
-    for (let search: string | undefined = `?${query}`; search !== undefined; ) {
+    for (let search: string | undefined = `?${query}`; search !== undefined;) {
       const { json, next } = await this.#ask('GET', `${path}${search}`);
       items.push(...page.parse(json));
       search = next === search || isEnough?.(items) === true ? undefined : next;

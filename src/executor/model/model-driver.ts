@@ -119,7 +119,7 @@ export class ModelDriver implements Driver {
   async #askInAnyMode(execution: Execution, later: readonly ChatMessage[]): Promise<ChatReply> {
     const { task, host } = execution;
     const schema = JSON.stringify(task.answerSchema ?? null);
-    for (let mode = this.#modes.get(schema) ?? 'json_schema'; ; ) {
+    for (let mode = this.#modes.get(schema) ?? 'json_schema'; ;) {
       const request = chatRequestOf(task, later, mode);
       const reply = await this.#askWithRetries(execution, request, later.length > 0);
       if (reply.is === 'answer') this.#modes.set(schema, mode);
@@ -143,7 +143,7 @@ export class ModelDriver implements Driver {
   }
 
   async #askWithRetries(execution: Execution, request: ChatRequest, hasPaidAnswer: boolean): Promise<ChatReply> {
-    for (let [limits, retries] = [0, 0]; ; ) {
+    for (let [limits, retries] = [0, 0]; ;) {
       const known = this.#presentLimit();
       const reply = known ?? (await this.#ask(execution, request));
       const { is, retryAfterMs } = reply;

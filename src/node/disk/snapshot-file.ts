@@ -140,7 +140,7 @@ export class HashedPieces {
 
   async take(length: number, missing: string): Promise<Buffer> {
     const taken = Buffer.alloc(length);
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       if (this.#rest.length === 0) await this.#pull();
       if (this.#hasEnded) throw new SnapshotFileError(missing);
       const some = this.#rest.subarray(0, length - at);

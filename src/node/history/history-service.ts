@@ -75,7 +75,7 @@ export class HistoryService implements NodeHistory {
     const floorNow = async () => (await promiseOf(this.#history.coverage())).floor;
     let floor = await floorNow();
     for (const { from, to: end } of stretches.toReversed())
-      for (let to = end; to > Math.max(from, floor.position); ) {
+      for (let to = end; to > Math.max(from, floor.position);) {
         const rest = { from, to };
         const block = await promiseOf(this.#history.read((context) => lastBlockIn(context, rest)));
         if (block === undefined) {

@@ -23,8 +23,7 @@ export interface FoundingObjection {
 }
 
 export type FoundingVerdict =
-  | { readonly is: 'listening' | 'permitted' }
-  | { readonly is: 'refused'; readonly objection: FoundingObjection };
+  { readonly is: 'listening' | 'permitted' } | { readonly is: 'refused'; readonly objection: FoundingObjection };
 
 /**
  * Decides whether a founder without a log may take part in the cluster's first election.

@@ -163,7 +163,7 @@ export class StateAudit {
 
 /** Returns true when all records are hashed. */
 function hashSome(hash: StateHash, records: Iterator<SnapshotRecord>): boolean {
-  for (let bytes = 0; bytes < sliceBytes; ) {
+  for (let bytes = 0; bytes < sliceBytes;) {
     const next = records.next();
     if (next.done === true) return true;
     bytes += hash.add(next.value);

@@ -40,13 +40,11 @@ interface Place {
 }
 
 type Step =
-  | { readonly ok: true; readonly place: Place; readonly link: EpochLink | undefined }
-  | { readonly ok: false; readonly flaw: LinkFlaw };
+  { readonly ok: true; readonly place: Place; readonly link: EpochLink | undefined } | { readonly ok: false; readonly flaw: LinkFlaw };
 
 /** An entry that may be carried out, or the reason why not. */
 export type Judged =
-  | { readonly ok: true; readonly ts: number; readonly command: GuardedCommand }
-  | { readonly ok: false; readonly detail: string };
+  { readonly ok: true; readonly ts: number; readonly command: GuardedCommand } | { readonly ok: false; readonly detail: string };
 
 /** An entry that must not be in a log. */
 export interface Breach {

@@ -64,7 +64,7 @@ describe('byzantine: which values are safe', () => {
     [150, ''],
     [3000, ' @slow'],
   ] as const)
-    it(`says the same as the design, word for word, in ${numRuns} cases${tag}`, () => {
+    it(`says the same as the design, word for word, in ${numRuns} cases${tag}`, async () => {
       const settings = fc.constantFrom(4, 5, 6, 7).chain((n) =>
         fc.nat(6).chain((view) =>
           fc.record({
@@ -81,7 +81,7 @@ describe('byzantine: which values are safe', () => {
         ),
       );
       let safeOnes = 0;
-      fc.assert(
+      await fc.assert(
         fc.property(settings, ({ n, view, statements }) => {
           for (const level of [toPropose, toVote]) {
             const expected = safe(statements, groupSizes(n), view, x, level);

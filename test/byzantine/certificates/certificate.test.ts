@@ -76,11 +76,11 @@ describe('byzantine: certificates', () => {
     expect(convinces(Uint8Array.of(...bytes, 0), electorate)).to.equal(false);
   });
 
-  it('can be read from any bytes without an error', () => {
+  it('can be read from any bytes without an error', async () => {
     const electorate = new Electorate(4);
     const whole = encodeCertificate(electorate.certificate({ withBallots: true }));
 
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 500 }), fc.nat(whole.length), (noise, at) => {
         expect(convinces(noise, electorate)).to.equal(false);
         const mixed = Uint8Array.of(...whole.subarray(0, at), ...noise);

@@ -15,8 +15,8 @@ const get = encodeRecord({ type: 'get', digest: someDigest(1) });
 const unpackAll = (payloads: readonly Uint8Array[]) => payloads.map((payload) => unpackRecords(payload)?.length);
 
 describe('byzantine: records of a frame', () => {
-  it('are read back as they were written @slow', () => {
-    fc.assert(
+  it('are read back as they were written @slow', async () => {
+    await fc.assert(
       fc.property(records, (record) => {
         expect(decodeRecord(encodeRecord(record))).to.deep.equal(record);
       }),
@@ -24,8 +24,8 @@ describe('byzantine: records of a frame', () => {
     );
   });
 
-  it('have one encoding only: whatever can be read would be written so @slow', () => {
-    fc.assert(
+  it('have one encoding only: whatever can be read would be written so @slow', async () => {
+    await fc.assert(
       fc.property(records, fc.nat(), fc.integer({ min: 1, max: 255 }), (record, place, change) => {
         const bytes = encodeRecord(record);
         const at = place % bytes.length;
@@ -39,8 +39,8 @@ describe('byzantine: records of a frame', () => {
     );
   });
 
-  it('are not read when they are cut short or have more behind them', () => {
-    fc.assert(
+  it('are not read when they are cut short or have more behind them', async () => {
+    await fc.assert(
       fc.property(records, fc.nat(), (record, length) => {
         const bytes = encodeRecord(record);
 
@@ -50,8 +50,8 @@ describe('byzantine: records of a frame', () => {
     );
   });
 
-  it('can be read from any bytes without an error', () => {
-    fc.assert(
+  it('can be read from any bytes without an error', async () => {
+    await fc.assert(
       fc.property(fc.nat(12), fc.uint8Array({ maxLength: 400 }), (type, noise) => {
         const bytes = Uint8Array.of(type, ...noise);
         const read = decodeRecord(bytes);
@@ -63,8 +63,8 @@ describe('byzantine: records of a frame', () => {
     );
   });
 
-  it('share a payload, in their order', () => {
-    fc.assert(
+  it('share a payload, in their order', async () => {
+    await fc.assert(
       fc.property(fc.array(records, { minLength: 1, maxLength: 10 }), (some) => {
         const [payload, ...more] = packRecords(some.map(encodeRecord));
 

@@ -52,10 +52,10 @@ describe('byzantine: the replay window', () => {
     ).to.deep.equal([true, true, true, false, false]);
   });
 
-  it('says the same as a list of all frames', () => {
+  it('says the same as a list of all frames', async () => {
     const frames = fc.array(fc.tuple(fc.integer({ min: 1, max: 3 }), fc.oneof(fc.nat(20), fc.nat(3000))), { maxLength: 200 });
 
-    fc.assert(
+    await fc.assert(
       fc.property(frames, (all) => {
         const seen: (readonly [number, number])[] = [];
         const expected = all.map(([boot, seq]) => {

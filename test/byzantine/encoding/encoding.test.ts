@@ -56,8 +56,8 @@ describe('byzantine: the bytes of a proposal', () => {
     );
   });
 
-  it('are read back, and name the proposal', () => {
-    fc.assert(
+  it('are read back, and name the proposal', async () => {
+    await fc.assert(
       fc.property(proposals, bytes(64), (proposal, signed) => {
         const id = proposalId(nodeHashes, proposal);
         const encoded = encodeSignedProposal({ id, proposal, signature: signed });
@@ -67,8 +67,8 @@ describe('byzantine: the bytes of a proposal', () => {
     );
   });
 
-  it('are the only ones: another byte is another proposal or none', () => {
-    fc.assert(
+  it('are the only ones: another byte is another proposal or none', async () => {
+    await fc.assert(
       fc.property(proposals, fc.nat(), fc.integer({ min: 1, max: 255 }), (proposal, place, change) => {
         const id = proposalId(nodeHashes, proposal);
         const encoded = encodeSignedProposal({ id, proposal, signature });

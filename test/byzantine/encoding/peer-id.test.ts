@@ -18,8 +18,8 @@ describe('byzantine: the key in a peer id', () => {
     }
   });
 
-  it('is read back for every key', () => {
-    fc.assert(
+  it('is read back for every key', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 32, maxLength: 32 }), (key) => {
         expect(publicKeyOf(peerIdOf(key))).to.deep.equal(key);
       }),

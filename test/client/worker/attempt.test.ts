@@ -84,7 +84,7 @@ describe('client: an attempt', () => {
     expect([999, 1000, 3999, 4000].map((ms) => step(attempt, tick, ms))).to.deep.equal([[], ['abort-handler'], [], ['vacate', 'forget']]);
   });
 
-  it('calls, aborts, reports and ends at most once, in any order of events', () => {
+  it('calls, aborts, reports and ends at most once, in any order of events', async () => {
     const stops = (['cancelled', 'released', 'cut-off', 'lost'] as const).map((reason): AttemptEvent => ({ is: 'stop', reason }));
     const event = fc.constantFrom<AttemptEvent>(...usualWay, ...stops, lapse, tick, { is: 'grace-over' });
     const allowed = /^(report untouched,|call-handler,(report result,|abort-handler,(report (cancelled|released),)?))?forget$/;
@@ -97,6 +97,6 @@ describe('client: an attempt', () => {
 
       expect(actions.filter((action) => !['start', 'vacate', 'warn'].includes(action)).join()).to.match(allowed);
     });
-    fc.assert(property, { numRuns: 2000, seed: 1 });
+    await fc.assert(property, { numRuns: 2000, seed: 1 });
   });
 });

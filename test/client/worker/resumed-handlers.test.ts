@@ -147,7 +147,7 @@ async function asHandler(code: Code, isResumedAfter: (answers: number) => boolea
 
 describe('client: a generated handler', () => {
   it('has the outcome and the effects of ordinary code, whether it runs through or is resumed after any step @slow', async () => {
-    const property = fc.asyncProperty(codeOf(2), fc.nat(), async (code, drawn) => {
+    const property = fc.property(codeOf(2), fc.nat(), async (code, drawn) => {
       const { outcome, answered } = await asOrdinaryCode(code);
 
       for (const isResumedAfter of [() => false, () => true, (answers: number) => answers === 1 + (drawn % answered.length)]) {

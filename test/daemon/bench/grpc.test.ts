@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { createServer, type Http2Server, type IncomingHttpHeaders } from 'node:http2';
+import { createServer, type Http2Server, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { encodeMessage, GrpcClient } from '../../../daemon/bench/grpc.ts';
 
 /** A message of so many bytes, as gRPC frames it. */
@@ -30,7 +30,7 @@ describe('bench: the gRPC client, with an HTTP/2 server of Node @slow', () => {
 
   before(async () => {
     // Answers each piece of a request to `echo`, and others at the end. `refuse` has no answer but an error.
-    server = createServer().on('stream', (stream, headers) => {
+    server = createServer().on('stream', (stream: ServerHttp2Stream, headers) => {
       let length = 0;
       stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
       stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': headers[':path'] === '/refuse' ? '7' : '0' }));

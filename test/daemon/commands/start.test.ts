@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,6 +28,15 @@ describe('daemon: start, with something wrong', () => {
     expect(lost).to.include({ code: 1 });
     expect(lost.err).to.include('node.toml').and.to.include('restore the file').and.not.to.include('cluster init');
     expect(absent.err).to.include('cluster init').and.to.include('--join');
+  });
+
+  it('refuses an old Node.js', () => {
+    const old = 'data:text/javascript,Object.defineProperty(process.versions, "node", { value: "24.16.0" })';
+
+    const args = ['--import', old, executable, 'start', '--data-dir', join(folder, 'nowhere')];
+    const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+
+    expect([status, stderr]).to.deep.equal([1, `quorate: start: ${process.execPath} is Node.js 24.16.0; install Node.js 26 or newer\n`]);
   });
 
   it('says that a node has not joined yet if it has nothing but its key', async () => {

@@ -536,9 +536,9 @@ describe('daemon: health of a node of this machine', () => {
   });
 
   it('asks for a version of Node.js that can run it', () => {
-    const versions = ['18.20.0', '20.18.9', '20.19.0', '21.7.3', '22.0.0', '22.11.0', '22.12.0', '24.0.0'];
+    const versions = ['20.19.0', '24.16.0', '25.9.0', '26.0.0', '27.1.0'];
 
-    expect(versions.filter((version) => runtimeCheck(version).ok)).to.deep.equal(['20.19.0', '22.12.0', '24.0.0']);
+    expect(versions.filter((version) => runtimeCheck(version).ok)).to.deep.equal(['26.0.0', '27.1.0']);
   });
 });
 

@@ -83,21 +83,21 @@ export class Installation {
       );
   }
 
-  /** Stands in for node:24-slim, which is Debian's minimal system with Node.js under /usr/local. */
+  /** Stands in for node:26-slim, which is Debian's minimal system with Node.js under /usr/local. */
   #makeBase(): void {
-    if (sh(`${this.#buildah} images --format '{{.Name}}:{{.Tag}}'`).includes('localhost/node:24-slim')) return;
+    if (sh(`${this.#buildah} images --format '{{.Name}}:{{.Tag}}'`).includes('localhost/node:26-slim')) return;
     step(
-      'Making a stand-in for node:24-slim',
-      `cd ${quoted(this.folder)}; rm -rf base node24
+      'Making a stand-in for node:26-slim',
+      `cd ${quoted(this.folder)}; rm -rf base node26
       debootstrap --variant=minbase bookworm base
-      micromamba create -qy -p "$PWD/node24" -c conda-forge nodejs=24
-      cp -a node24 base/usr/local/node
+      micromamba create -qy -p "$PWD/node26" -c conda-forge nodejs=26
+      cp -a node26 base/usr/local/node
       for program in node npm npx; do ln -s "../node/bin/$program" base/usr/local/bin; done
       rm -f base/var/cache/apt/archives/*.deb
       box=$(${this.#buildah} from scratch)
       ${this.#buildah} add -q "$box" base /
       ${this.#buildah} config --env PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$box"
-      ${this.#buildah} commit -q --rm "$box" localhost/node:24-slim`,
+      ${this.#buildah} commit -q --rm "$box" localhost/node:26-slim`,
     );
   }
 

@@ -130,7 +130,7 @@ export class PodRun {
       if (this.#spec.restartPolicy === 'Never' || (exitCode === 0 && !restartsAlways) || this.#isDeleted) return exitCode === 0;
       this.#setStatus(spec, { state: { waiting: { reason: 'CrashLoopBackOff' } } });
       const backOffMs = restartCount === 0 ? 1000 : Math.min(300_000, 5000 * 2 ** restartCount);
-      for (const endMs = performance.now() + backOffMs; performance.now() < endMs && !this.#isDeleted; ) await pause(lookMs);
+      for (const endMs = performance.now() + backOffMs; performance.now() < endMs && !this.#isDeleted;) await pause(lookMs);
     }
     return false;
   }

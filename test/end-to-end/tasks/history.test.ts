@@ -12,7 +12,7 @@ import { ProcessCluster } from '../../support/processes/process-cluster.ts';
 /** All ends at a node, once it serves them. */
 async function endsAt(url: string | undefined): Promise<readonly { readonly id: string }[]> {
   const ends: { readonly id: string }[] = [];
-  for (let cursor: unknown = ''; typeof cursor === 'string'; ) {
+  for (let cursor: unknown = ''; typeof cursor === 'string';) {
     const page = await served(`${url}/v1/history?full=true&limit=700${cursor && `&cursor=${cursor}`}`);
     expect(page).to.have.property('items');
     expect(page).to.not.have.property('gaps');

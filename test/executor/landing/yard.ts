@@ -503,7 +503,7 @@ export class Yard {
 
   /** Rule 2: a landing ends, or says that it waits for an approval. */
   async #follow(id: string): Promise<{ readonly items: readonly LandingItem[]; readonly isConfirmed: boolean }> {
-    for (let idleLooks = 0; idleLooks < 3000; ) {
+    for (let idleLooks = 0; idleLooks < 3000;) {
       // Not by the client, whose deadline would pass while this world's own calls of git block the node's event loop.
       const { state, error } = (await (await this.#api(`tasks/${id}`)).json()) as TaskRecord;
       // The time that git takes depends on the machine.

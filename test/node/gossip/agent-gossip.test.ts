@@ -254,22 +254,22 @@ describe('wire: values of the gossip', () => {
   const maybe = <T>(one: fc.Arbitrary<T>) => fc.option(one, { nil: undefined });
   const amount = fc.double({ min: 0, max: 1e9, noNaN: true });
 
-  it('are read back as they were', () => {
+  it('are read back as they were', async () => {
     const reports = fc.record({
       status: maybe(fc.constantFrom('available' as const, 'busy' as const, 'draining' as const)),
       load: maybe(amount),
       latencyMs: maybe(amount),
       successRate: maybe(fc.double({ min: 0, max: 1, noNaN: true })),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(reports, (report) => {
         for (const said of [undefined, { report, ageMs: 5 }]) expect(decodeAgentWord(encodeAgentWord({ said }))).to.deep.equal({ said });
       }),
     );
   });
 
-  it('are refused when they are malformed', () => {
-    fc.assert(
+  it('are refused when they are malformed', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
         expect(decodeAgentWord(bytes)?.said?.report.load ?? 0).to.be.within(0, 1e9);
       }),

@@ -134,7 +134,7 @@ export class PartitionNetwork {
   }
 
   run(forMs: number): void {
-    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) {
       this.nowMs += 2;
       const due = this.#queue.filter(({ atMs }) => atMs <= this.nowMs);
       this.#queue = this.#queue.filter(({ atMs }) => atMs > this.nowMs);

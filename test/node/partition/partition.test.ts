@@ -660,7 +660,7 @@ describe('node: partitions', () => {
     const network = new PartitionNetwork(65);
     const [reader, subject, liar] = idsOf(network);
     const pass = (forMs: number): void => {
-      for (const endMs = network.nowMs + forMs; network.nowMs < endMs; ) {
+      for (const endMs = network.nowMs + forMs; network.nowMs < endMs;) {
         network.nowMs += 20;
         for (const id of [reader, subject]) network.of(id).tick();
         network.of(reader).onGossip(network.published.get(subject) ?? Uint8Array.of());

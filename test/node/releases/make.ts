@@ -1,6 +1,5 @@
 // Writes the folder of the present release in test/fixtures/releases. Its nodes use eight ports.
 //   node dist/test/node/releases/make.js [FIRST_PORT]
-import '../../../src/core/polyfill.ts';
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';

@@ -60,7 +60,7 @@ class Movers {
 
   /** These nodes do what is to do, until there is nothing left. Returns the number of commands. */
   async settle(active: readonly ShareOwner[], members: readonly ShareOwner[]): Promise<number> {
-    for (let count = 0; ; ) {
+    for (let count = 0; ;) {
       const before = count;
       for (const owner of active) {
         const command = await nextMove(this.secret, this.recipients(members), owner, true);

@@ -213,7 +213,7 @@ describe('heal: the whole procedure @slow', () => {
     expect(network.untilWhole(5000)).to.be.lessThan(700);
   });
 
-  it('ends whole and equal, whatever splits follow each other and though messages are lost', () => {
+  it('ends whole and equal, whatever splits follow each other and though messages are lost', async () => {
     const some = fc.array(
       fc.tuple(
         fc.constantFrom('1,2/3,4,5', '1/2,3,4,5', '1,2,3/3,4,5', '1/2/3/4/5', '1,3,5/2,4'),
@@ -225,7 +225,7 @@ describe('heal: the whole procedure @slow', () => {
         maxLength: 4,
       },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(some, fc.integer({ min: 1, max: 1000 }), (splits, seed) => {
         const network = new HealNetwork(5, seed);
         network.lossPercent = 10;

@@ -81,7 +81,7 @@ export class HealNetwork {
   }
 
   run(forMs: number): void {
-    for (const endMs = this.nowMs + forMs; this.nowMs < endMs; ) this.#step();
+    for (const endMs = this.nowMs + forMs; this.nowMs < endMs;) this.#step();
   }
 
   /** Time until all nodes have healed. */

@@ -88,7 +88,7 @@ export class Node {
 
   /** Advances the time, one heartbeat after the other. */
   pass(ms: number): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += 100;
       this.pipeline.onTick();
       this.pipeline.patrol(this.nowMs, this.role !== 'leader');

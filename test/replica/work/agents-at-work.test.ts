@@ -42,7 +42,7 @@ function leading(log: WorkLog) {
     },
     /** Lets time pass, in which these agents send heartbeats. */
     pass(ms: number, alive: readonly string[] = [], propose = apply): void {
-      for (const endMs = nowMs + ms; nowMs < endMs; ) {
+      for (const endMs = nowMs + ms; nowMs < endMs;) {
         nowMs += 100;
         log.later(100);
         parts.liveness.listen(nowMs);

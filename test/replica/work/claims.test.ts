@@ -115,7 +115,7 @@ class Leader {
 
   /** Advances the time, while the agent sends heartbeats. */
   wait(ms: number, { isNodeSlow = false } = {}): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += tickMs;
       this.log.later(tickMs);
       this.#liveness.listen(this.nowMs);

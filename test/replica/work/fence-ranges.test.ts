@@ -4,9 +4,9 @@ import { taskId } from '../../../src/core/ids.ts';
 import { type FenceRange, FenceRanges } from '../../../src/replica/work/fence-ranges.ts';
 
 describe('replica: ranges of fences', () => {
-  it('knows of each fence what a map would, however its ranges are set, changed and deleted', () => {
+  it('knows of each fence what a map would, however its ranges are set, changed and deleted', async () => {
     const step = fc.record({ kind: fc.constantFrom('set', 'change', 'delete'), fence: fc.nat(30), count: fc.integer({ min: 1, max: 12 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
         const ranges = new FenceRanges<FenceRange & { mark: number }>();
         const marks = new Map<number, number>();

@@ -26,7 +26,7 @@ export class ReleaseCopy {
     cpSync(join(root, 'package.json'), join(directory, 'package.json'));
     symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
     const outdir = join(directory, 'dist/bundle');
-    const common = { outdir, bundle: true, platform: 'node', target: 'node20.19', minifyWhitespace: true } as const;
+    const common = { outdir, bundle: true, platform: 'node', target: 'node26', minifyWhitespace: true } as const;
     await build({ ...common, entryPoints: [join(root, 'dist/daemon/launch.js')], format: 'esm' });
     await build({
       ...common,

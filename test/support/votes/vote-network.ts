@@ -326,7 +326,7 @@ export class VoteNetwork {
 
   /** Advances the time, one tick after the other. */
   pass(ms: number): void {
-    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
+    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs;) {
       this.#nowMs = Math.min(endMs, this.#nowMs + tickMs);
       for (const { votes } of this.nodes) votes?.tick();
       this.settle();

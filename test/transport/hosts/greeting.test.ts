@@ -34,7 +34,7 @@ describe('transport: the first bytes of a connection', () => {
     const identifiedAfter = async (copies: number): Promise<number | undefined> => {
       const socket = connect(node?.transport.port ?? 0, '127.0.0.1').on('error', () => {});
       socket.write('\x13/multistream/1.0.0\n\x0b/tls/1.0.0\n');
-      for (let answer = ''; !answer.includes('/tls/'); ) answer += String(await once(socket, 'data'));
+      for (let answer = ''; !answer.includes('/tls/');) answer += String(await once(socket, 'data'));
       const secured = connectTls({ socket, key, cert: `${cert}\n`.repeat(copies), rejectUnauthorized: false });
       secured.on('error', () => {}).resume();
       await eventually(() => secured.closed, 'the end');

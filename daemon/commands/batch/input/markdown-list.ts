@@ -44,7 +44,7 @@ function* passagesOf(lines: readonly string[]): Generator<Passage> {
     const [first, text] = [at, lines[at] ?? ''];
     const fence = fenceStart.exec(text)?.[1];
     const kind = fence !== undefined ? 'code' : text.startsWith('<!--') ? 'comment' : kindOfLine(lines, at);
-    if (kind === 'code') for (at++; at < lines.length && !new RegExp(`^\\s*${fence}+$`).test(lines[at] ?? ''); ) at++;
+    if (kind === 'code') for (at++; at < lines.length && !new RegExp(`^\\s*${fence}+$`).test(lines[at] ?? '');) at++;
     if (kind === 'comment') while (lines[at]?.includes('-->') === false) at++;
     yield { line: first + 1, kind: at < lines.length ? kind : 'unclosed', lines: lines.slice(first, at + 1) };
   }
