@@ -54,13 +54,14 @@ function hurry(signal: NodeJS.Signals): void {
 /** Ends the process as soon as it doesn't wait for the disk. */
 function exitNow(): void {
   for (const each of signals) process.off(each, onSignal);
-  // After its listeners, `process.exit` waits for calls to LevelDB, which `waitsForDisk` can't see. SIGINT doesn't
+  // After its listeners, `process.exit` waits for the calls that `waitsForDisk` can't see. SIGINT doesn't
   // wait, and a shell reports the same exit code for it.
   process.once('exit', () => process.kill(process.pid, 'SIGINT'));
   setTimeout(kill, lastCallsMs);
   exit(exitCodes.interrupted);
 }
 
+/** Node.js lists neither the calls to LevelDB, nor `readFile` and `writeFile`. */
 const waitsForDisk = (): boolean => process.getActiveResourcesInfo().some((name) => name.startsWith('FSReq'));
 
 /** `process.exit` waits for each call to the file system and to LevelDB, and so forever if a disk hangs. */

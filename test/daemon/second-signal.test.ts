@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 
 const programOf = (job: string): string => `
-  import { readFile } from 'node:fs/promises';
+  import { open, readFile } from 'node:fs/promises';
   import { Level } from '${import.meta.resolve('level')}';
   import { runProgram } from '${new URL('../../daemon/cli/run-program.js', import.meta.url).href}';
   await runProgram(({ interrupt, out }) => ({
@@ -24,7 +24,8 @@ describe('a second signal @slow', function () {
   this.timeout(30_000);
 
   for (const [title, job, signal] of [
-    ['ends a process whose disk hangs', "readFile('CURRENT')", 'SIGKILL'],
+    ['ends a process whose disk hangs', "open('CURRENT')", 'SIGKILL'],
+    ['ends a process that hangs while it reads a whole file', "readFile('CURRENT')", 'SIGINT'],
     ['ends a process that hangs inside LevelDB', "new Level('.').open()", 'SIGINT'],
   ] as const)
     it(title, async function () {

@@ -13,7 +13,7 @@ import { bareHost, proxyFor } from './proxy-choice.ts';
 type Fetch = ReturnType<typeof secureFetch>;
 type OnSocket = (error: Error | null, socket: Duplex) => void;
 
-/** Time for a proxy to open a tunnel. */
+/** Time for a proxy to open a tunnel, and then for the server's TLS handshake. */
 const tunnelMs = 30_000;
 
 /**
@@ -52,7 +52,11 @@ class TunnelAgent extends Agent {
     const host = options.host ?? '';
     try {
       const socket = await tunnelThrough(this.#proxy, `${isIP(host) === 6 ? `[${host}]` : host}:${options.port}`);
-      onSocket?.(null, defined(super.createConnection(Object.assign({ socket }, options)) ?? undefined, 'TLS begins at once'));
+      const secure = defined(super.createConnection(Object.assign({ socket }, options)) ?? undefined, 'TLS begins at once');
+      // A request refuses a socket with unread bytes, and those of the handshake would count.
+      const cancel = timeLimits.after(tunnelMs, () => secure.destroy(new Error(`no TLS handshake within ${tunnelMs / 1000} s`)));
+      await once(secure, 'secureConnect').finally(cancel);
+      onSocket?.(null, secure);
     } catch (error) {
       // Node.js ignores the socket beside an error, but its types demand one.
       onSocket?.(error instanceof Error ? error : new Error(messageOf(error)), new Socket());

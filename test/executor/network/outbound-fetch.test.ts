@@ -14,6 +14,15 @@ const program = `
   const [source, url] = process.argv.slice(1);
   const [{ ForgeHttp }, { ChatServer }] = await Promise.all(['forge/forge-http.js', 'model/chat-server.js'].map((path) => import(source + path)));
   const { env } = process;
+  // As on a busy machine, the server answers the greeting before the client goes on.
+  const tls = process.getBuiltinModule('tls');
+  tls.connect = new Proxy(tls.connect, {
+    apply(connect, self, args) {
+      const socket = Reflect.apply(connect, self, args);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+      return socket;
+    },
+  });
   const forge = new ForgeHttp(url + '/repos/me/shop', { token: 'forge-secret', env });
   console.log(await forge.get('', { parse: (json) => json.id }).catch((error) => error.constructor.name + ' ' + error.message));
   const reply = await new ChatServer({ baseUrl: new URL(url), key: 'model-secret', env }).complete({}, AbortSignal.timeout(30_000));
