@@ -45,10 +45,18 @@ export function loadIdentity(privateKeyBytes: Uint8Array): Identity {
   const privateKey = parse(privateKeyBytes);
   if (privateKey?.type !== 'Ed25519') throw new RangeError('these bytes are not an Ed25519 private key');
   // The file holds both halves. If one is damaged, no other node accepts this one's signatures.
-  const signature = privateKey.sign(emptyBytes);
-  if (signature instanceof Uint8Array && privateKey.publicKey.verify(emptyBytes, signature) === false)
-    throw new RangeError('the two halves of the key do not match');
+  if (!halvesMatch(privateKey)) throw new RangeError('the two halves of the key do not match');
   return { nodeId: nodeIdOf(privateKey), privateKey };
+}
+
+function halvesMatch(privateKey: Ed25519PrivateKey): boolean {
+  try {
+    const signature = privateKey.sign(emptyBytes);
+    return signature instanceof Uint8Array && privateKey.publicKey.verify(emptyBytes, signature) === true;
+  } catch {
+    // Node.js may already refuse to sign with such a key.
+    return false;
+  }
 }
 
 function parse(bytes: Uint8Array): ReturnType<typeof privateKeyFromProtobuf> | undefined {
