@@ -2,7 +2,6 @@ import { createServer, type IncomingMessage, type RequestListener, type Server, 
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { TLSSocket } from 'node:tls';
 import { getHeapStatistics } from 'node:v8';
 import { addToCount } from '../../core/counts.ts';
 import { maxHostLength } from './access.ts';
@@ -106,7 +105,7 @@ function excessOf({ rawHeaders, url = '' }: IncomingMessage): Problem | undefine
   return problem(400, 'invalid_argument', `the query has more than ${maxFields} fields`);
 }
 
-export const asksForWebSocket = ({ headers }: IncomingMessage): boolean => headers.upgrade?.toLowerCase() === 'websocket';
+const asksForWebSocket = ({ headers }: IncomingMessage): boolean => headers.upgrade?.toLowerCase() === 'websocket';
 
 /** Whether a request of this connection is unanswered. */
 export const isAnswering = (socket: Duplex): boolean => newest.get(socket)?.closed === false;
@@ -175,7 +174,7 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
     keepAlive: true,
     // Node would refuse such requests itself, thousands in one packet. So `oneByOne` does it.
     requireHostHeader: false,
-    // Older releases of Node don't ask, and need `declineUpgrade`. Newer ones keep the body from it.
+    // The offer of another protocol, such as the `h2c` of Java's HTTP client, is ignored (RFC 9110 §7.8).
     shouldUpgradeCallback: asksForWebSocket,
   };
   const pieces = new Pieces(rest);
@@ -257,8 +256,6 @@ function boundAddresses(server: Server, max: number): void {
   const open = new Map<string, number>();
   server.prependListener('connection', (socket: Socket) => {
     const address = sourceOf(socket.remoteAddress);
-    // `declineUpgrade` puts a connection back.
-    if (counted.has(socket)) return;
     if ((open.get(address) ?? 0) >= max) {
       socket.destroy();
       return;
@@ -270,27 +267,6 @@ function boundAddresses(server: Server, max: number): void {
       addToCount(open, address, -1);
     });
   });
-}
-
-/**
- * Serves a request that offers another protocol, such as the `h2c` of Java's HTTP client, as if it had not (RFC 9110
- * §7.8). Node's server stops handling such a connection, so the request is put back without the offer.
- */
-export function declineUpgrade(server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void {
-  const { method, url, httpVersion, rawHeaders } = request;
-  const excess = excessOf(request);
-  // It can't be put back without the headers that Node has dropped.
-  if (excess !== undefined) {
-    socket.on('error', () => {}).end(rawProblem(excess), () => socket.destroy());
-    return;
-  }
-  const lines = [`${method} ${url} HTTP/${httpVersion}`];
-  for (let at = 0; at < rawHeaders.length; at += 2) {
-    const name = rawHeaders[at] ?? '';
-    if (!/^(connection|upgrade|http2-settings)$/i.test(name)) lines.push(`${name}: ${rawHeaders[at + 1]}`);
-  }
-  socket.unshift(Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), head]));
-  server.emit(socket instanceof TLSSocket ? 'secureConnection' : 'connection', socket);
 }
 
 /**

@@ -183,13 +183,10 @@ export class Pieces {
   /** Call this after Node has given the connection its parser. */
   watchConnection(socket: Socket & { readonly parser?: Parser | null }): void {
     if (socket.destroyed) return;
-    // `declineUpgrade` brings a connection again, with a new parser.
-    if (!this.#pausables.has(socket)) {
-      this.#pausables.set(socket, pausableOf(socket));
-      socket.once('close', () => this.#pausables.delete(socket));
-      // After a change of the protocol, it gets its pieces as a stream.
-      this.#watch(socket, socket);
-    }
+    this.#pausables.set(socket, pausableOf(socket));
+    socket.once('close', () => this.#pausables.delete(socket));
+    // After a change of the protocol, it gets its pieces as a stream.
+    this.#watch(socket, socket);
     const { parser } = socket;
     const onRead = parser?.[parser.constructor.kOnExecute];
     if (!parser || typeof onRead !== 'function') return;

@@ -8,7 +8,7 @@ import { wrongCell } from '../../state/cells.ts';
 import { maxStreamMessageBytes } from '../../wire/stream.ts';
 import type { BrowserGuard } from '../port/access.ts';
 import { type Access, anyone, bearerOf, type Caller } from '../callers.ts';
-import { asksForWebSocket, declineUpgrade, isAnswering } from '../port/client-port.ts';
+import { isAnswering } from '../port/client-port.ts';
 import { ClientConnection } from './connection.ts';
 import { CostlyReads } from '../../intake/costly-reads.ts';
 import { failureOf } from './requests.ts';
@@ -61,7 +61,6 @@ export function attachStream(
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     // Node would mix the answers, or never send the second one and never close it.
     if (isAnswering(socket)) return socket.destroy();
-    if (!asksForWebSocket(request)) return declineUpgrade(server, request, socket, head);
     // The HTTP server has removed its own error listener. Without one, a connection reset would crash the process.
     socket.on('error', onError);
     // And that for silence: a client may never read its refusal. An accepted stream has pings, and `ws` ends the timer.

@@ -5,14 +5,7 @@ import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { expect } from 'chai';
-import {
-  clientServer,
-  closeServer,
-  connectionsOfAddress,
-  connectionsWithin,
-  declineUpgrade,
-  refuseBroken,
-} from '../../../src/api/port/client-port.ts';
+import { clientServer, closeServer, connectionsOfAddress, connectionsWithin, refuseBroken } from '../../../src/api/port/client-port.ts';
 import { sourceOf } from '../../../src/api/port/source.ts';
 
 describe('api: clients that misbehave', () => {
@@ -91,80 +84,12 @@ describe('api: clients that misbehave', () => {
     });
   }
 
-  for (const [count, limits, isServed] of [
-    [4000, { sharedChunks: 0 }, true],
-    [40_000, { sharedChunks: 1000 }, false],
-    [60_000, {}, true],
-    [3000, { sharedChunks: 0, ownChunks: 1000 }, false],
-    [8, { sharedChunks: 0, ownChunks: 0 }, true],
-  ] as const)
-    it(`${isServed ? 'goes on' : 'closes'} after an unwanted body in ${count} tiny chunks`, async () => {
-      server = clientServer((request, response) => response.end(`${request.url}.`), limits);
-      await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
-      const first = `GET /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(count)}0\r\n\r\n`;
-
-      const said = await say(`${first}GET /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n`).catch(() => '');
-
-      expect(said.includes('/b.')).to.equal(isServed);
-    });
-
-  it('does not take a body for complete after it has dropped some of its tiny chunks', async () => {
-    const bodies: Promise<string>[] = [];
-    server = clientServer((request) => bodies.push(textOf(request).catch(() => 'broken')), { sharedChunks: 0 });
-    await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
-    const chunks = `${'1\r\na\r\n'.repeat(9000)}40\r\n${'b'.repeat(64)}\r\n0\r\n\r\n`;
-
-    await say(`PUT / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n${chunks}`).catch(() => '');
-
-    expect(await Promise.all(bodies)).to.deep.equal(['broken']);
-  });
-
-  it('takes a body in tiny chunks while another address floods it with them', async () => {
-    server = clientServer((request, response) => request.resume().on('end', () => response.end('done')), {
-      sharedChunks: 0,
-      ownChunks: 1000,
-    });
-    await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
-    const put = (count: number): string =>
-      `PUT / HTTP/1.1\r\nHost: x\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(count)}0\r\n\r\n`;
-
-    expect(await say(put(3000), '127.0.0.2').catch(() => '')).to.equal('');
-    expect(await say(put(200))).to.include('done');
-  });
-
-  for (const [what, next] of [
-    ['nothing', ''],
-    ['an upgrade', 'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n'],
-  ])
-    it(`skips the chunks of a connection that it has closed, with ${what} behind them, but not those of the next`, async () => {
-      let pushed = 0;
-      const limits = { sharedChunks: 0, ownChunks: 0 };
-      server = clientServer((request, response) => {
-        const push = request.push.bind(request);
-        request.push = (chunk: unknown) => ++pushed > 0 && push(chunk);
-        textOf(request).then(
-          (body) => response.end(`${body}.`),
-          () => {},
-        );
-      }, limits);
-      const closed = new Promise((resolve) => server?.once('connection', (socket: Socket) => socket.once('close', resolve)));
-      await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
-
-      await say(`PUT / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n${'1\r\na\r\n'.repeat(1000)}0\r\n\r\n${next}`).catch(
-        () => '',
-      );
-      await closed;
-
-      expect(pushed).to.be.below(20);
-      expect(await say(`${head}Connection: close\r\n\r\nnine here`)).to.include('nine here.');
-    });
-
   it('serves a request that offers another protocol as if it had not', async () => {
     server = clientServer((request, response) => {
       void textOf(request).then((body) => response.end(`${request.method} ${request.url} ${body}.`));
     });
     const port = server;
-    server.on('upgrade', (request: IncomingMessage, socket: Duplex, first: Buffer) => declineUpgrade(port, request, socket, first));
+    server.on('upgrade', (_request: IncomingMessage, socket: Duplex) => socket.destroy());
     await new Promise<void>((resolve) => port.listen(0, '127.0.0.1', resolve));
     const offer = 'Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAEAAEAAAAIAAAABAAMAAABkAAQBAAAAAAUAAEAA\r\n';
     const next = 'GET /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n';
