@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { defined } from '../../../src/core/assert.ts';
 import { version } from '../../../src/core/version.ts';
 import { quoted, sh } from './programs.ts';
 
@@ -19,6 +20,10 @@ function step(title: string, script: string): void {
   process.stdout.write(`${title}\n`);
   execFileSync('sh', ['-ec', script], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
+
+/** The release of Node.js in the Dockerfile of a source tree. */
+const nodeReleaseOf = (source: string): string =>
+  defined(/^FROM node:(\d+)-slim/m.exec(readFileSync(join(source, 'Dockerfile'), 'utf8'))?.[1], 'the image begins with node:N-slim');
 
 /** The lasting folder of the rig: its programs, and its images as `images/NAME:TAG/root` with `config.json`. */
 export class Installation {
@@ -45,10 +50,10 @@ export class Installation {
   complete({ mayKeepImage }: { readonly mayKeepImage: boolean }): void {
     mkdirSync(join(this.folder, 'images'), { recursive: true });
     this.#installPrograms();
-    this.#makeBase();
-    this.#makeRcloneImage();
     if (!existsSync(join(this.previousSource, 'Dockerfile')))
       sh(`mkdir -p ${quoted(this.previousSource)}; git archive ${previous.commit} | tar -xC ${quoted(this.previousSource)}`);
+    for (const source of [this.previousSource, process.cwd()]) this.#makeBase(nodeReleaseOf(source));
+    this.#makeRcloneImage();
     if (!this.#hasImage(`quorate:${previous.version}`)) this.#build(this.previousSource, `quorate:${previous.version}`);
     if (!mayKeepImage || !this.#hasImage(`quorate:${version}`)) this.#build(process.cwd(), `quorate:${version}`);
   }
@@ -83,21 +88,22 @@ export class Installation {
       );
   }
 
-  /** Stands in for node:26-slim, which is Debian's minimal system with Node.js under /usr/local. */
-  #makeBase(): void {
-    if (sh(`${this.#buildah} images --format '{{.Name}}:{{.Tag}}'`).includes('localhost/node:26-slim')) return;
+  /** Stands in for node:RELEASE-slim, which is Debian's minimal system with Node.js under /usr/local. */
+  #makeBase(release: string): void {
+    const image = `node:${release}-slim`;
+    if (sh(`${this.#buildah} images --format '{{.Name}}:{{.Tag}}'`).includes(`localhost/${image}`)) return;
     step(
-      'Making a stand-in for node:26-slim',
-      `cd ${quoted(this.folder)}; rm -rf base node26
+      `Making a stand-in for ${image}`,
+      `cd ${quoted(this.folder)}; rm -rf base nodejs
       debootstrap --variant=minbase bookworm base
-      micromamba create -qy -p "$PWD/node26" -c conda-forge nodejs=26
-      cp -a node26 base/usr/local/node
+      micromamba create -qy -p "$PWD/nodejs" -c conda-forge nodejs=${release}
+      cp -a nodejs base/usr/local/node
       for program in node npm npx; do ln -s "../node/bin/$program" base/usr/local/bin; done
       rm -f base/var/cache/apt/archives/*.deb
       box=$(${this.#buildah} from scratch)
       ${this.#buildah} add -q "$box" base /
       ${this.#buildah} config --env PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$box"
-      ${this.#buildah} commit -q --rm "$box" localhost/node:26-slim`,
+      ${this.#buildah} commit -q --rm "$box" localhost/${image}`,
     );
   }
 
