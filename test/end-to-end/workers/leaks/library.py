@@ -17,12 +17,19 @@ Work = Callable[[str], object]
 client = Client()
 
 
-def measure(_signal: int, _frame: object) -> None:
+def measure() -> None:
     gc.collect()
     found = {"bytes": tracemalloc.get_traced_memory()[0], "descriptors": len(list(Path("/proc/self/fd").iterdir()))}
     draft = Path(os.environ["PROBES"], f"{os.getpid()}.next")
     draft.write_text(json.dumps(found))
     draft.rename(draft.with_suffix(""))
+
+
+def answer_probes() -> None:
+    # A handler would not run if the signal came just before the main thread began to wait for its input.
+    while True:
+        signal.sigwait({signal.SIGURG})
+        measure()
 
 
 def worker() -> Work:
@@ -55,7 +62,8 @@ def watch() -> Work:
 
 
 tracemalloc.start()
-signal.signal(signal.SIGURG, measure)
+signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGURG})
+threading.Thread(target=answer_probes, daemon=True).start()
 work = {"worker": worker, "lock": lock, "watch": watch}[sys.argv[1]]()
 for line in sys.stdin:
     work(line.strip())
