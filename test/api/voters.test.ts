@@ -29,7 +29,7 @@ describe('api: a node that has no part in votes', () => {
     const type = /^type (.*)/.exec(String(request.headers['idempotency-key']))?.[1];
     if (type !== undefined) return void response.writeHead(200, { 'content-type': type }).end('<script></script>');
     if (isEndless) {
-      const send = (): unknown => response.destroyed || response.write(Buffer.alloc(2 ** 20), send);
+      const send = (error?: Error | null): unknown => error ?? response.write(Buffer.alloc(2 ** 20), send);
       send();
       return;
     }

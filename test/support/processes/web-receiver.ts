@@ -25,7 +25,7 @@ const span = z.object({
   startTimeUnixNano: nanos,
   endTimeUnixNano: nanos,
   attributes,
-  status: z.object({ code: z.int(), message: z.string().optional() }).optional(),
+  status: z.object({ code: z.int().default(0), message: z.string().optional() }).optional(),
   links: z.array(z.object({ traceId: hex(32), spanId: hex(16) })).optional(),
 });
 /** The JSON of OTLP. The tests also read with it what the SDK of OpenTelemetry sends, so that it is no private dialect. */
