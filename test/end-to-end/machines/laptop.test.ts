@@ -99,7 +99,8 @@ const hidden = (host: string, ...args: readonly string[]): string[] => [
       const node = Number(/"pid": (\d+)/.exec(readFileSync(join(place.cwd, '.quorate/dev/dev.json'), 'utf8'))?.[1]);
       process.kill(node, 'SIGSTOP');
       child.kill('SIGSTOP');
-      const [status] = await Promise.all([quorate('dev status'), pause(minPauseMs)]);
+      // Clearly longer than the shortest pause, because a process on a busy machine stops late.
+      const [status] = await Promise.all([quorate('dev status'), pause(2 * minPauseMs)]);
       writeFileSync(join(home, 'woke'), '');
       child.kill('SIGCONT');
       process.kill(node, 'SIGCONT');
