@@ -8,7 +8,9 @@ export const encodingOf = (bytes: Buffer): Encoding => wideEncodingOf(bytes) ?? 
 export function decoded(bytes: Buffer, encoding: Encoding): string | undefined {
   if (encoding === 'UTF-8') return new TextDecoder().decode(bytes);
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    const decoder = new TextDecoder(encoding, { fatal: true });
+    // As a stream, because Node.js 20 otherwise takes Windows-1252 for Latin-1, which has no € and no curly quotes.
+    return decoder.decode(bytes, { stream: true }) + decoder.decode();
   } catch {
     return undefined;
   }
