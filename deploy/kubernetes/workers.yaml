@@ -25,7 +25,7 @@ spec:
       containers:
         - name: worker
           # Your image, with Quorate and the program that does a task.
-          image: quorate:1.4.0
+          image: quorate:2.0.0
           command: [sh, -c, 'exec quorate agent run --id "$HOSTNAME" --capabilities text --concurrency 4 --exec wc']
           securityContext:
             allowPrivilegeEscalation: false

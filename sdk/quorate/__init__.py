@@ -42,7 +42,7 @@ from ._typed_records import (
 )
 from ._worker import AsyncWorker, Worker
 
-__version__ = "1.4.0"
+__version__ = "2.0.0"
 
 __all__ = [
     "AgentRecord",

@@ -1,2 +1,2 @@
 /** The release. `npm version` copies it from `package.json`. */
-export const version: string = '1.4.0';
+export const version: string = '2.0.0';

@@ -17,13 +17,14 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 7 | 1.2.0 | retries of steps, and clean-up tasks |
  * | 8 | 1.3.0 | locks, and the rights of landings and of revoked machines |
  * | 9 | 1.4.0 | locks are broken and kept; breakers by task; seats after a breaker; lost agents are forgotten |
+ * | 10 | 2.0.0 | a bound refuses new things, and drops nothing that was accepted |
  *
  * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4. The simulator uses them as earlier releases.
  *
  * Each command in `commands` declares the version that has added it, and each later field its own, as `since`.
  * `src/core/state-rules.ts` names the rules that differ between versions.
  */
-export const newestVersion = 9;
+export const newestVersion = 10;
 
 /** Why a command is rejected while not all members know it. */
 export const upgradeNeeded = (op: string, needed: number, version: number): Failure =>

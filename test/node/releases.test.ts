@@ -14,7 +14,7 @@ import { decodeEntry } from '../../src/wire/commands.ts';
 import { applyLog, type Expected, type ExpectedState, folderOf, readLog, readNode } from './releases/reading.ts';
 import { sampleLog, snapshotLimits } from './releases/sample-log.ts';
 
-const releases = ['0.1.0', '1.0.0', '1.1.0', '1.2.0', '1.3.0'];
+const releases = ['0.1.0', '1.0.0', '1.1.0', '1.2.0', '1.3.0', '1.4.0'];
 
 /** The first record has the format number, which may change. Later releases may append fields to the others. */
 function expectSame(state: ClusterState, { hash, records }: ExpectedState): void {

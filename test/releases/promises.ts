@@ -106,6 +106,15 @@ const releases: readonly Release[] = [
     unfinished: { heldLock },
     exempt: [ownVersion],
   },
+  {
+    version: '1.4.0',
+    commit: '3e28c3d7',
+    stateVersion: 9,
+    programs: { worker, namedCalls, commands, python, steps, lockCommands, lockCalls, pythonLocks },
+    data: organizedWork,
+    unfinished: { archivedBatch, sleepingSteps, heldLock },
+    exempt: [ownVersion],
+  },
 ];
 
 /** Fields that a node measures or words anew, or has only at times. */

@@ -7,8 +7,8 @@ import type { Context } from '../../daemon/cli/context.ts';
 import { CliError, exitCodes, interrupted, messageOf } from '../../daemon/cli/errors.ts';
 import { withCommit } from '../build/built-commit.ts';
 
-/** Release 1.3.0. `upgrade next` skips no state version, so this must be the last release before this one. */
-const previous = '3e9b502e';
+/** Release 1.4.0. `upgrade next` skips no state version, so this must be the last release before this one. */
+const previous = '3e28c3d7';
 
 const door = z.object({ requests: z.number(), failures: z.number() });
 const cost = z.object({ library: door, http: door, longestMs: z.number() });

@@ -6,7 +6,7 @@ import { version } from '../../../src/core/version.ts';
 import { quoted, sh } from './programs.ts';
 
 /** The release from which the suites upgrade. */
-export const previous = { version: '1.3.0', commit: '3e9b502e' };
+export const previous = { version: '1.4.0', commit: '3e28c3d7' };
 
 const debianPackages = ['buildah', 'debootstrap', 'nftables', 'bubblewrap', 'iproute2', 'openssl', 'curl'];
 const condaPackages = [
