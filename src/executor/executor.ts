@@ -13,10 +13,11 @@ import type { ExecutorHost } from './execution/host.ts';
 import type { ResultRules } from './execution/result.ts';
 import { withoutForgeToken } from './forge/open-forge.ts';
 import { landingCapabilitiesOf, runLandingTask } from './landing/landing-task.ts';
+import { SecretValues } from './process/secret-values.ts';
 
 export interface ExecutorOptions
   extends Pick<ExecutorHost, 'client' | 'env'>,
-    Partial<Pick<ExecutorHost, 'maySpawn' | 'stallMs' | 'prepareAccess' | 'stop' | 'hurry' | 'log'>> {
+    Partial<Pick<ExecutorHost, 'secrets' | 'maySpawn' | 'stallMs' | 'prepareAccess' | 'stop' | 'hurry' | 'log'>> {
   readonly driver: Driver;
   /** The folder in which the driver works. With `worktree`, it is any folder of the user's checkout. */
   readonly folder: string;
@@ -66,7 +67,9 @@ function hostOf(options: ExecutorOptions): ExecutorHost {
   return {
     client,
     env: withoutForgeToken(env, worktree?.forge),
+    secrets: options.secrets ?? new SecretValues(env),
     rules,
+    answers: (worktree ?? options.driver.tool) === undefined ? 'data' : 'prose',
     files: options.driver.files,
     isSandboxed: worktree?.sandbox !== undefined,
     workersFiles: worktree === undefined ? [] : Object.values(changeFiles),

@@ -5,6 +5,7 @@ import { BoundedMap } from '../../../src/core/bounded-map.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 import { messageOf } from '../../cli/errors.ts';
 import { ApiError, type Http } from '../../cli/http.ts';
+import { leakText, type SecretValues } from '../../../src/executor/process/secret-values.ts';
 import { Subprocess } from '../../../src/executor/process/subprocess.ts';
 
 export interface JudgeOptions {
@@ -15,6 +16,7 @@ export interface JudgeOptions {
   /** Client of the node whose ballots are cast, with no other endpoint. */
   readonly http: Http;
   readonly env: Environment;
+  readonly secrets: SecretValues;
   /** Prints one line for people. */
   readonly log: (text: string) => void;
 }
@@ -61,7 +63,7 @@ export class Judge {
   }
 
   async #judge({ id, kind, subject }: Question): Promise<void> {
-    const { exec, capabilities, http, env, log } = this.#options;
+    const { exec, capabilities, http, env, secrets, log } = this.#options;
     const path = `/v1/votes/${encodeURIComponent(id)}`;
     this.#judging.set(id, undefined);
     try {
@@ -71,13 +73,15 @@ export class Judge {
       const own = topicSchema.parse(vote);
       if (own.kind !== kind || own.subject !== subject) return log(`no ballot on ${subject}: the vote has another kind or subject`);
       const about = { QUORATE_VOTE_ID: id, QUORATE_VOTE_KIND: kind, QUORATE_VOTE_SUBJECT: subject };
-      const command = new Subprocess({ command: exec, stdin: JSON.stringify(vote), env: { ...env, ...about } });
+      const command = new Subprocess({ command: exec, stdin: JSON.stringify(vote), env: { ...env, ...about }, secrets });
       this.#judging.set(id, command);
       const ended = await command.result;
       const [stdout, stderr] = [ended.stdout, ended.stderr].map(({ bytes }) => bytes.toString('utf8').trim());
       if (ended.exit !== 0) command.kill();
       await command.gone();
       if (ended.exit !== 0) return log(`no opinion on ${subject}: ${stderr || `exit code ${ended.exit}`}`);
+      const variable = secrets.variableIn(ended.stdout.bytes);
+      if (variable !== undefined) throw new Error(leakText('the choice', variable));
       await http.request('POST', `${path}/ballots`, { body: { choice: stdout }, isRepeatable: true });
       log(`voted ${stdout} on ${subject}`);
     } catch (error) {

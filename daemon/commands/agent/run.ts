@@ -12,6 +12,7 @@ import { presetUnits } from '../../../src/executor/drivers/run-cost.ts';
 import { shellDriver } from '../../../src/executor/drivers/shell.ts';
 import { type Format, formats, resultKinds, type ResultRules } from '../../../src/executor/execution/result.ts';
 import { thisMachine } from '../../../src/executor/process/machine.ts';
+import { SecretValues } from '../../../src/executor/process/secret-values.ts';
 import { isTag, tagRule } from '../../../src/state/input-rules.ts';
 import { amount } from '../../cli/amounts.ts';
 import { durationFrom, list, pairs, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
@@ -121,7 +122,7 @@ const withDriverFlags = (command: Command): Command =>
     .addOption(
       new Option(
         '--stdout <format>',
-        'text keeps the output as printed, json demands JSON (default: JSON if it is, else trimmed text)',
+        'text keeps the output as printed, json demands JSON (default: JSON if that keeps the value, else text)',
       ).choices(formats),
     )
     .option(
@@ -245,9 +246,10 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   if (worktree !== undefined && driver === undefined) throw usageError('--worktree has no command for its tasks', 'set --exec or --preset');
   if (flags.detach === true && detachedAs === undefined) return await detachWorker(id, session);
   const detached = detachedAs === undefined ? undefined : new DetachedWorker(id, context.env);
+  const secrets = new SecretValues(context.env);
   const log = (text: string): void => {
     // Further lines are indented, so that no output of a command passes for a line of the worker.
-    for (const [at, line] of text.split(/\r?\n/).entries()) printer.note(at === 0 ? line : `    ${line}`);
+    for (const [at, line] of secrets.mask(text).split(/\r?\n/).entries()) printer.note(at === 0 ? line : `    ${line}`);
   };
   // Hides the tokens from the commands that the worker runs.
   const {
@@ -260,7 +262,7 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   } = context.env;
   const { context: named } = command.optsWithGlobals<GlobalFlags>();
   const env = named === undefined ? inherited : { ...inherited, QUORATE_CONTEXT: named };
-  const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities, http, log, env });
+  const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities, http, log, env, secrets });
   const { swarms, weight, ttl: ttlMs, role, group, account, concurrency = preset === undefined ? 4 : 1 } = flags;
   // `--race` names tools as capabilities.
   const implied = worktree === undefined || preset === undefined ? modelCapabilitiesOf(flags) : [preset];
@@ -273,7 +275,7 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   const rules = { format: flags.stdout, kind: flags.result };
   // Any text that a coding tool reads may steer it, and setup and check run the code that it writes.
   const access = (preset ?? worktree) === undefined ? undefined : new CommandAccess(session, log);
-  const options = { settings, agent, patienceMs, driver, worktree, rules, maySpawn, types, graceMs, judge, detached, access, log };
+  const options = { settings, agent, patienceMs, driver, worktree, rules, maySpawn, types, graceMs, judge, detached, access, secrets, log };
   await forPeople(runCommands({ ...options, stallMs: flags.stall, env: { ...env, ...access?.env } }, context));
   if (context.interrupt.reason === 'SIGINT') throw interrupted();
 }

@@ -26,6 +26,7 @@ import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.t
 import { createExecutor, type Executor } from '../../../src/executor/executor.ts';
 import { RemoteAwayError } from '../../../src/executor/git/known-remote.ts';
 import { keepingAwake } from '../../../src/executor/process/keep-awake.ts';
+import type { SecretValues } from '../../../src/executor/process/secret-values.ts';
 import { removeLeftovers } from '../../../src/executor/process/temporary-files.ts';
 import { watchdog } from '../../../src/executor/process/watchdog.ts';
 import { SetupError } from '../../../src/executor/setup-error.ts';
@@ -61,6 +62,7 @@ export interface CommandWorkerOptions {
   /** Set if the commands must not act as the user. */
   readonly access?: CommandAccess | undefined;
   readonly env: Environment;
+  readonly secrets: SecretValues;
   /** Prints one line for people. */
   readonly log: (text: string) => void;
 }
@@ -83,7 +85,7 @@ const cleanEveryMs = 3_600_000;
  * @throws CliError if no task can succeed here until a person acts.
  */
 export async function runCommands(options: CommandWorkerOptions, { interrupt: stop, stopSlowly }: Context): Promise<void> {
-  const { settings, driver, worktree, rules, maySpawn, graceMs, judge, env, log } = options;
+  const { settings, driver, worktree, rules, maySpawn, graceMs, judge, env, secrets, log } = options;
   const hurry = stopSlowly(graceMs);
   const { endpoints, memory, token, tls, givenTimeoutMs } = settings;
   // A judge casts the ballots of one node.
@@ -94,7 +96,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   setInterval(() => void removeLeftovers(), cleanEveryMs).unref();
   try {
     await removeLeftovers();
-    const host = { client, rules, maySpawn, stallMs: options.stallMs, env, stop: anySignal(stop, done.signal), hurry, log };
+    const host = { client, rules, maySpawn, stallMs: options.stallMs, env, secrets, stop: anySignal(stop, done.signal), hurry, log };
     if (driver !== undefined || judge !== undefined) await watchdog.prove();
     const prepareAccess = async (): Promise<void> => await options.access?.prepare(stop);
     const create = driver && (() => createExecutor({ ...host, driver, folder: process.cwd(), worktree, prepareAccess }));

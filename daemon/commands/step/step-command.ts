@@ -1,6 +1,4 @@
-import { isUtf8 } from 'node:buffer';
 import { spawn } from 'node:child_process';
-import * as z from 'zod';
 import { codeOf } from '../../../src/core/errors.ts';
 import { stepLimits } from '../../../src/core/steps.ts';
 import { listProcesses } from '../../../src/executor/process/process-list.ts';
@@ -8,7 +6,7 @@ import { timeLimits } from '../../../src/executor/process/time-limits.ts';
 import { durationText } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { noteTo } from '../../cli/output.ts';
-import type { StepEnd } from '../../../src/executor/steps/step-link.ts';
+import { type StepEnd, valueOfStdout } from '../../../src/executor/steps/step-link.ts';
 import { unreadStdin } from './step-stdin.ts';
 
 export interface StepCommand {
@@ -21,18 +19,6 @@ export interface StepCommand {
 
 /** No more can be saved, because a character has at most three bytes. */
 const maxStdoutBytes = 3 * stepLimits.valueLength;
-
-const binarySchema = z.strictObject({ base64: z.string() });
-
-/** Text stays readable in `task steps`. */
-const valueOfStdout = (bytes: Buffer): unknown => (isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') });
-
-/** The reverse. Any other value is from another kind of worker, and becomes JSON. */
-export function stdoutOfValue(value: unknown): Buffer {
-  const { data } = binarySchema.safeParse(value);
-  if (data !== undefined) return Buffer.from(data.base64, 'base64');
-  return Buffer.from(typeof value === 'string' ? value : `${JSON.stringify(value)}\n`);
-}
 
 /** Runs the command of a step with the stdin and stderr of this process. */
 export async function runStepCommand(

@@ -12,8 +12,8 @@ import { jsonItems } from '../../cli/json-items.ts';
 import { noteTo } from '../../cli/output.ts';
 import { jsonOf, textOf, wordsOf } from '../../cli/payload.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
-import { runStepCommand, stdoutOfValue, type StepCommand } from './step-command.ts';
-import { childSchema, replySchema, type StepCall, StepLink } from '../../../src/executor/steps/step-link.ts';
+import { runStepCommand, type StepCommand } from './step-command.ts';
+import { childSchema, replySchema, type StepCall, StepLink, stdoutOfValue } from '../../../src/executor/steps/step-link.ts';
 import { drainStdin, hasNoStdin } from './step-stdin.ts';
 
 /** `step`. */

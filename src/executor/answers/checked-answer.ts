@@ -55,7 +55,10 @@ function readAnswer(answer: unknown, check: Validator.SchemaCheck): { readonly v
   } catch (error) {
     return { value: answer, flaw: check(answer) && `it is not valid JSON: ${messageOf(error)}` };
   }
-  return { value, flaw: check(value) };
+  const flaw = check(value);
+  // The text `1.10` or `4021e17` stays a text if the schema allows one.
+  const mayBeText = typeof value === 'number' && (flaw !== undefined || String(value) !== answer.trim());
+  return mayBeText && check(answer) === undefined ? { value: answer, flaw: undefined } : { value, flaw };
 }
 
 /** The content of the only code block. With several blocks, any choice would be a guess. */

@@ -133,7 +133,11 @@ export class ChangeRun {
     const summary = shortenedText(wholeSummary(earlier, plainTextOf(answer ?? '').trim()), maxSummaryLength);
     const findBase = async (): Promise<string> =>
       await baseAfterTurn(repository, worktree, this.#base, await snapshots.files.tree(), workspace.sandbox?.forGit('looking'));
-    await this.#keeper.becomeChecking(summary, commitMessage(this.#execution.task, summary), this.#revision && findBase);
+    await this.#keeper.becomeChecking(
+      summary,
+      commitMessage(this.#execution.task, summary, repository.secrets),
+      this.#revision && findBase,
+    );
     return summary;
   }
 

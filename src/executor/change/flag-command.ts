@@ -64,6 +64,7 @@ export async function runFlagCommand(
 ): Promise<CommandEnd> {
   // A link in its place could lead out of the worktree.
   if ((await realpath(cwd).catch(() => undefined)) !== cwd) return { failure: `the folder ${cwd} is missing`, output: '' };
+  const { secrets } = owner.host;
   let tail = '';
   const onText = (text: string): void => {
     owner.context.output(text);
@@ -72,7 +73,7 @@ export async function runFlagCommand(
   };
   const env = { ...owner.env, ...own };
   const started = (await sandbox?.confine(flag, command, env)) ?? { command, env };
-  const streams = { stdin: '', onStdout: onText, onStderr: onText };
+  const streams = { stdin: '', secrets, onStdout: onText, onStderr: onText };
   const { ended, wasPaused } = await asWork(owner.context, () =>
     runBounded({
       ...started,
@@ -86,7 +87,7 @@ export async function runFlagCommand(
   );
   if (ended !== undefined && hasEndedWithWorker(owner.host, ended)) throw new WorkerBrokenError('the worker stops');
   if (tail !== '' && !tail.endsWith('\n')) owner.context.output('\n');
-  const output = Buffer.from(stripVTControlCharacters(tail))
+  const output = Buffer.from(secrets.mask(stripVTControlCharacters(tail)))
     .subarray(-tailBytes)
     .toString()
     .replace(/^\uFFFD+/, '');

@@ -4,6 +4,7 @@ import type { Revision } from '../../contract/change.ts';
 import { splitPayload } from '../../contract/prompt.ts';
 import { someOf } from '../git/diff.ts';
 import type { Repository } from '../git/repository.ts';
+import type { SecretValues } from '../process/secret-values.ts';
 import { withoutDirectives } from './directives.ts';
 import type { CommandEnd } from './flag-command.ts';
 
@@ -51,8 +52,12 @@ export const summaryIn = (message: string): string =>
   /^[^\n]*\n\n(?:(?:>[^\n]*\n)+\n)?(.*)Quorate-Task: /s.exec(message)?.[1]?.trim() ?? '';
 
 /** The subject is the prompt's first line. If the prompt is longer than the subject, the body quotes it. */
-export function commitMessage(task: Pick<WorkerTask, 'id' | 'type' | 'payload' | 'prompt'>, summary: string): string {
-  const prompt = promptOf(task);
+export function commitMessage(
+  task: Pick<WorkerTask, 'id' | 'type' | 'payload' | 'prompt'>,
+  summary: string,
+  secrets: SecretValues,
+): string {
+  const prompt = secrets.mask(promptOf(task));
   const subject = subjectOf(prompt.replace(/\s*\n.*/s, ''));
   const quote = subject === prompt ? '' : shortenedText(prompt, maxPromptLength).replaceAll(/^/gm, '> ').replaceAll(/ +$/gm, '');
   return inertMessage(task, [subject, quote, summary].filter((part) => part !== '').join('\n\n'));

@@ -35,7 +35,7 @@ export async function prepareChanges(
   ownEnv = host.env,
 ): Promise<ChangeParts> {
   const { env, log } = host;
-  const [start, repository] = [await realpath(folder), await openRepository(folder, options, ownEnv)];
+  const [start, repository] = [await realpath(folder), await openRepository(folder, options, ownEnv, host.secrets)];
   const subfolder = await subfolderOf(repository, start, options.dir);
   const sandbox = options.sandbox && (await openSandbox(options.sandbox, repository, env, driver.tool));
   const forge = options.forge && (await openForge(options.forge, repository, ownEnv, log));

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { messageOf } from '../../client/answers.ts';
 import type { AfterJson } from '../../client/worker/step-context.ts';
 import { isDiskFull } from '../../core/errors.ts';
-import type { Execution } from '../execution/execution.ts';
+import { type Execution, reportable } from '../execution/execution.ts';
 import { unavailable } from '../execution/unavailable.ts';
 import { GitError } from '../git/git.ts';
 import { RemoteDownError } from '../git/remote.ts';
@@ -27,10 +27,8 @@ export const stepOf = <Value>(execution: Execution, name: string, make: () => Pr
 const noRoom = /No space left on device|Disk quota exceeded|Out of diskspace/;
 
 /** Gives the task back without an attempt if the remote or the disk is at fault, or if git was killed. */
-export function errorOfAttempt({ task }: Execution, error: unknown): unknown {
+export function errorOfAttempt({ task, host }: Execution, error: unknown): unknown {
   const isMachines = error instanceof GitError ? typeof error.exit === 'string' || noRoom.test(error.message) : isDiskFull(error);
-  if (isMachines || error instanceof RemoteDownError || error instanceof SigningError) return unavailable(task, messageOf(error));
-  // The frames are this program's, and say nothing about the task.
-  if (error instanceof Error) delete error.stack;
-  return error;
+  const isExcused = isMachines || error instanceof RemoteDownError || error instanceof SigningError;
+  return reportable(isExcused ? unavailable(task, messageOf(error)) : error, host);
 }

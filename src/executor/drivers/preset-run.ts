@@ -131,7 +131,8 @@ export class PresetRun implements TaskCommand {
       this.#limitPhase();
       if (said === undefined || said === '') continue;
       this.#hasSpoken = true;
-      this.#execution.context.output(`${said}\n`);
+      // A message that arrives in pieces may have a secret that no piece has.
+      this.#execution.context.output(`${this.#execution.host.secrets.mask(said)}\n`);
     }
     this.#reportProgress();
   }

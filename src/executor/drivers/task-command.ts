@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { messageOf } from '../../client/answers.ts';
+import { FatalTaskError } from '../../client/index.ts';
 import { asWork } from '../../client/worker/handler-call.ts';
 import { isCancelled } from '../../client/worker/task-runner.ts';
 import type { Environment } from '../../core/environment.ts';
@@ -9,6 +10,7 @@ import { resultOfOutput } from '../execution/result.ts';
 import { TaskFiles } from '../execution/task-files.ts';
 import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
 import { type Exit, ExitError } from '../process/exit-error.ts';
+import { leakText } from '../process/secret-values.ts';
 import { type Printed, Subprocess, type SubprocessOptions, type SubprocessResult } from '../process/subprocess.ts';
 import type { CommandSandbox } from '../sandbox/sandbox.ts';
 import { BackgroundSteps } from '../steps/background-steps.ts';
@@ -72,6 +74,7 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
     spend,
     errorOf,
     maySpawn: host.maySpawn,
+    secrets: host.secrets,
     saveFiles: workspace.saveFiles,
     workersSteps: workspace.workersSteps,
     readUsage: () => files.readUsage(),
@@ -96,6 +99,7 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
         ...started,
         stdin: command.stdin,
         cwd: workspace.folder,
+        secrets: host.secrets,
         onStart(family) {
           workspace.onStart?.(family);
           background.onStart(family);
@@ -153,13 +157,11 @@ async function supervise(
   }
 }
 
-function valueOf(printed: Printed, { host, note }: Execution): unknown {
-  const { value, change, loss } = resultOfOutput(printed, host.rules);
+/** @throws FatalTaskError if the output is data, and has a secret. */
+function valueOf(printed: Printed, { host: { rules, secrets, answers }, note }: Execution): unknown {
+  const variable = answers === 'data' ? secrets.variableIn(printed.bytes) : undefined;
+  if (variable !== undefined) throw new FatalTaskError(leakText('the result', variable));
+  const { value, loss } = resultOfOutput({ ...printed, bytes: secrets.maskBytes(printed.bytes) }, rules);
   if (loss !== undefined) note(loss);
-  if (change !== undefined)
-    host.logOnce(
-      'guess',
-      `warning: a result differs from its output: ${change}. --stdout text keeps it as printed, --stdout json demands JSON`,
-    );
   return value;
 }

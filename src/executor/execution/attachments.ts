@@ -7,6 +7,7 @@ import { QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { fileBounds } from '../../state/bounds.ts';
 import { refusalOfFile } from '../../state/file-rules.ts';
+import { leakText } from '../process/secret-values.ts';
 import { keptPath, temporaryPath } from '../process/temporary-files.ts';
 import { readUntrusted, removeFolder } from '../process/untrusted-files.ts';
 import type { ExecutorHost } from './host.ts';
@@ -14,7 +15,7 @@ import type { ExecutorHost } from './host.ts';
 interface Attacher {
   readonly context: TaskContext;
   readonly note: (text: string) => void;
-  readonly host: Pick<ExecutorHost, 'isSandboxed' | 'workersFiles'>;
+  readonly host: Pick<ExecutorHost, 'isSandboxed' | 'workersFiles' | 'secrets'>;
 }
 
 /**
@@ -47,7 +48,8 @@ export async function withAttachments<T>(attacher: Attacher, run: (folder: strin
 const maxRefusals = 4;
 
 /** Returns the errors. */
-async function attachAll(folder: string, { context, note, host: { isSandboxed, workersFiles } }: Attacher): Promise<readonly unknown[]> {
+async function attachAll(folder: string, { context, note, host }: Attacher): Promise<readonly unknown[]> {
+  const { isSandboxed, workersFiles, secrets } = host;
   const refusals: unknown[] = [];
   const entries = await readdir(folder, { withFileTypes: true }).catch((): Dirent[] => []);
   // A command outside a sandbox may read whatever its link leads to.
@@ -57,7 +59,10 @@ async function attachAll(folder: string, { context, note, host: { isSandboxed, w
   for (const name of names.toSorted())
     try {
       const path = isSandboxed ? join(folder, name) : await realpath(join(folder, name));
-      await context.attach(workersFiles.includes(name) ? `own-${name}` : name, await contentOf(name, path));
+      const content = await contentOf(name, path);
+      const variable = secrets.variableIn(content) ?? secrets.variableIn(name);
+      if (variable !== undefined) throw new Error(leakText(`the file ${name}`, variable));
+      await context.attach(workersFiles.includes(name) ? `own-${name}` : name, content);
     } catch (error) {
       if (refusals.push(error) === maxRefusals) break;
     }

@@ -54,7 +54,7 @@ async function execute(
   const say = (text: string): void => host.log(`task ${task.id}  attempt ${context.attempt}  ${text}`);
   const note = (text: string): void => {
     say(text);
-    context.output(`quorate: ${text}\n`);
+    context.output(`quorate: ${host.secrets.mask(text)}\n`);
   };
   const omitted = task.after.filter((each) => each.omitted).map(({ id }) => id);
   if (omitted.length > 0) note(`the long results of ${omitted.join(', ')} are omitted; the worker's token needs the scope read for them`);
@@ -89,10 +89,16 @@ async function execute(
     return value;
   } catch (error) {
     say(execution.ended.aborted ? messageOf(signal.reason ?? paused.reason) : outcomeOf(error));
-    // The frames are this program's, and say nothing about the command.
-    if (error instanceof Error) delete error.stack;
-    throw error;
+    throw reportable(error, host);
   }
+}
+
+/** Masks an error's message. Its frames and causes go, because they say nothing about the task. */
+export function reportable(error: unknown, { secrets }: Pick<ExecutorHost, 'secrets'>): unknown {
+  if (!(error instanceof Error)) return error;
+  delete error.stack;
+  delete error.cause;
+  return Object.defineProperty(error, 'message', { value: secrets.mask(error.message), writable: true, configurable: true });
 }
 
 function outcomeOf(error: unknown): string {

@@ -2,6 +2,7 @@ import { constants } from 'node:os';
 import type { QuorateClient } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
 import type { Exit } from '../process/exit-error.ts';
+import type { SecretValues } from '../process/secret-values.ts';
 import type { ResultRules } from './result.ts';
 
 /** The worker that an executor runs in, as all its executions see it. */
@@ -9,7 +10,10 @@ export interface ExecutorHost {
   readonly client: QuorateClient;
   /** The variables that commands inherit. */
   readonly env: Environment;
+  readonly secrets: SecretValues;
   readonly rules: ResultRules;
+  /** `prose`: a tool's answer or the summary of a change, in which secrets are masked. `data` is never altered. */
+  readonly answers: 'prose' | 'data';
   /** As the driver's. */
   readonly files?: 'none' | undefined;
   /** Commands run in a sandbox, so they have fewer rights than the worker. */

@@ -13,7 +13,7 @@ export const formats = ['text', 'json'] as const;
 export type Format = (typeof formats)[number];
 
 export interface ResultRules {
-  /** Undefined: JSON if it is valid JSON, else the trimmed text. */
+  /** Undefined: JSON if that keeps the value, else the printed text. */
   readonly format: Format | undefined;
   /** For output that is too long or no text: `all` fails the task, `tail` keeps what it can. */
   readonly kind: (typeof resultKinds)[number];
@@ -21,8 +21,6 @@ export interface ResultRules {
 
 export interface Result {
   readonly value: unknown;
-  /** The way in which the guess of its format has changed the output. */
-  readonly change?: string | undefined;
   /** The part of the output that a tail lacks. */
   readonly loss?: string | undefined;
 }
@@ -39,42 +37,36 @@ export function resultOfOutput(printed: Printed, { format, kind }: ResultRules):
   const isText = isUtf8(bytes);
   if (!isText && kind === 'all')
     throw refusal(printed, 'the output is not text in UTF-8. Encode it, for example with base64, or run the agent with --result tail');
-  const result = format === 'text' || droppedBytes > 0 ? { value: text } : format === 'json' ? demanded(text) : guessed(text);
-  const length = JSON.stringify(result.value).length + droppedBytes;
-  if (length <= maxResultLength) return { ...result, loss: isText ? undefined : 'the result has U+FFFD for bytes that are not UTF-8' };
+  const value = format === 'text' || droppedBytes > 0 ? text : format === 'json' ? demanded(text) : valueOfOutput(text);
+  const length = JSON.stringify(value).length + droppedBytes;
+  if (length <= maxResultLength) return { value, loss: isText ? undefined : 'the result has U+FFFD for bytes that are not UTF-8' };
   const excess = `the result is ${Math.ceil(length / 1024)} KiB; the limit is ${maxResultLength / 1024} KiB of JSON`;
   if (kind === 'all') throw refusal(printed, `${excess}. Print less, or run the agent with --result tail`);
-  return { value: tailOf(format === 'text' ? text : text.trim()), loss: `${excess}, so only its end is kept` };
+  return { value: tailOf(text), loss: `${excess}, so only its end is kept` };
 }
 
-function demanded(text: string): Result {
+function demanded(text: string): unknown {
   try {
-    return { value: parseJson(text.trim()) };
+    return parseJson(text.trim());
   } catch (error) {
     throw new Error(`the output is not JSON, which --stdout json demands: ${messageOf(error)}`, { cause: error });
   }
 }
 
-function guessed(text: string): Result {
-  const trimmed = text.trim();
-  try {
-    const value = parseJson(trimmed);
-    const number = trimmed.match(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[-+.\de]*/gi)?.find((it) => !it.startsWith('"') && it !== `${Number(it)}`);
-    return { value, change: number && `${number.slice(0, 32)} was read as the number ${Number(number)}` };
-  } catch (error) {
-    if (isJson(trimmed)) return { value: trimmed, change: `its JSON was taken as text, because ${messageOf(error)}` };
-    // The end of a single line is no loss. A patch or a file needs that of its last line.
-    const meant = trimmed.includes('\n') ? text : text.replace(/\r?\n$/, '');
-    return { value: trimmed || null, change: meant === trimmed ? undefined : 'white space was trimmed from its ends' };
-  }
+/** Nothing is null. A single line loses its line end, but a patch or a file needs that of its last line. */
+function valueOfOutput(text: string): unknown {
+  if (text === '') return null;
+  const json = jsonOfOutput(text.trim());
+  return json === undefined ? text.replace(/^([^\n]*?)\r?\n$/, '$1') : json;
 }
 
-function isJson(text: string): boolean {
+/** Undefined unless it is JSON that parsing keeps. The version `1.10` and the hash `4021e17` only look like numbers. */
+function jsonOfOutput(text: string): unknown {
   try {
-    JSON.parse(text);
-    return true;
+    const value = parseJson(text);
+    return typeof value === 'number' && String(value) !== text ? undefined : value;
   } catch {
-    return false;
+    return undefined;
   }
 }
 

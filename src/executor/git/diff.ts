@@ -1,5 +1,6 @@
 import type { Change } from '../../contract/change.ts';
 import { fileBounds } from '../../state/bounds.ts';
+import type { SecretValues } from '../process/secret-values.ts';
 import type { Git } from './git.ts';
 import { hiddenTextIn, sectionsOf } from './hidden-text.ts';
 import { readablePath } from './quoted-path.ts';
@@ -31,6 +32,15 @@ export async function diffOf(git: Git, from: string, to: string, ...filter: stri
   const countRevealed = (sign: string): number => lines.filter((each) => each.startsWith(sign)).length;
   const size = { files: count('file'), added: count('insertion') + countRevealed('+'), removed: count('deletion') + countRevealed('-') };
   return { size, patch };
+}
+
+/** The name of a variable whose value the diff shows, also in a binary file. The diff may be of any size. */
+export async function variableInDiff(git: Git, secrets: SecretValues, from: string, to: string): Promise<string | undefined> {
+  if (secrets.isEmpty) return undefined;
+  const filter = secrets.filter();
+  await git.printed([...diffTree, '-M', '--patch', '--text', from, to], '', (text) => void filter.write(Buffer.from(text)));
+  filter.end();
+  return filter.found;
 }
 
 /** `revealed` are the sections of the patch that git would have printed as binary. */

@@ -89,11 +89,11 @@ export class Git {
   }
 
   /** @throws GitError unless it exits with 0. */
-  async printed(args: readonly string[], stdin = ''): Promise<Printed> {
+  async printed(args: readonly string[], stdin = '', onStdout?: SubprocessOptions['onStdout']): Promise<Printed> {
     const command = ['git', ...this.#settings.flatMap((each) => ['-c', each]), ...args];
     const started = this.#confine?.(command, this.#env) ?? { command, env: this.#env };
     // A cache of credentials or a shared connection of ssh is meant to stay.
-    const { ended } = await runBounded({ ...started, stdin, cwd: this.#cwd, timeoutMs, leftovers: 'stay' });
+    const { ended } = await runBounded({ ...started, stdin, onStdout, cwd: this.#cwd, timeoutMs, leftovers: 'stay' });
     if (ended?.exit === 0) return ended.stdout;
     // Git LFS names the cause of a failure on stdout.
     const said = [args[0] === 'lfs' ? ended?.stdout : undefined, ended?.stderr]

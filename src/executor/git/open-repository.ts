@@ -2,6 +2,7 @@ import { access, constants, mkdir, realpath } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { messageOf } from '../../client/answers.ts';
 import type { Environment } from '../../core/environment.ts';
+import { SecretValues } from '../process/secret-values.ts';
 import { SetupError } from '../setup-error.ts';
 import { exactSettingsFor, isBelow } from './file-system.ts';
 import { Git, noGitPlace } from './git.ts';
@@ -29,7 +30,12 @@ export interface RepositoryOptions {
 const refusal = (why: string, next: string): SetupError => new SetupError(`--worktree can't start: ${why}`, next);
 
 /** The repository around a folder. @throws SetupError if it could take no change. */
-export async function openRepository(folder: string, options: RepositoryOptions, env: Environment): Promise<Repository> {
+export async function openRepository(
+  folder: string,
+  options: RepositoryOptions,
+  env: Environment,
+  secrets = new SecretValues(env),
+): Promise<Repository> {
   const { push, branchPrefix = 'quorate/' } = options;
   const here = new Git(folder, { ...env, ...noGitPlace });
   const version = /\d+\.\d+/.exec((await here.ask(['version'])) ?? '')?.[0];
@@ -60,6 +66,7 @@ export async function openRepository(folder: string, options: RepositoryOptions,
     name,
     source,
     signing,
+    secrets,
     upstream,
     target,
   });

@@ -4,6 +4,7 @@ import { commitSchema } from '../../contract/change.ts';
 import { familyOf, idInFamily } from '../../contract/repository.ts';
 import type { TaskSource } from '../../core/source.ts';
 import { withFolderLock } from '../process/folder-lock.ts';
+import type { SecretValues } from '../process/secret-values.ts';
 import type { Git } from './git.ts';
 import { oneAtATime } from './one-at-a-time.ts';
 import { branchOf, branchRef, saveRef } from './refs.ts';
@@ -19,6 +20,7 @@ export class SigningError extends Error {}
 interface RepositoryParts
   extends Pick<Repository, 'git' | 'exactGit' | 'root' | 'gitFolder' | 'workFolder' | 'branchPrefix' | 'name' | 'signing' | 'target'> {
   readonly source: TaskSource;
+  readonly secrets: SecretValues;
   readonly isSandboxed: boolean;
   /** The remote that is asked for unknown commits: that of `--push`, or else `origin`. */
   readonly upstream: Remote | undefined;
@@ -40,6 +42,8 @@ export class Repository {
   /** The remote's URL without credentials, or else the folder's name. */
   readonly name: string;
   readonly signing: CommitSigning;
+  /** No commit that the worker makes has one of them. */
+  readonly secrets: SecretValues;
   /** The remote of `--push`. */
   readonly target: Remote | undefined;
   readonly #inOrder = oneAtATime();
@@ -56,6 +60,7 @@ export class Repository {
     this.branchPrefix = parts.branchPrefix;
     this.name = parts.name;
     this.signing = parts.signing;
+    this.secrets = parts.secrets;
     this.target = parts.target;
     this.#source = parts.source;
     this.#upstream = parts.upstream;
@@ -141,7 +146,10 @@ export class Repository {
   }
 
   commit(tree: string, parents: readonly string[], message: string): Promise<string> {
-    return this.git.run(['commit-tree', '--no-gpg-sign', ...parents.flatMap((each) => ['-p', each]), tree], `${message}\n`);
+    return this.git.run(
+      ['commit-tree', '--no-gpg-sign', ...parents.flatMap((each) => ['-p', each]), tree],
+      `${this.secrets.mask(message)}\n`,
+    );
   }
 
   /** The parts of a commit. It has its parents also where a shallow clone ends. */

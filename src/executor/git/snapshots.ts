@@ -1,3 +1,6 @@
+import { FatalTaskError } from '../../client/index.ts';
+import { leakText } from '../process/secret-values.ts';
+import { variableInDiff } from './diff.ts';
 import type { Confine, Git } from './git.ts';
 import { WorktreeFiles, type WorktreeFilesOptions } from './worktree-files.ts';
 
@@ -55,9 +58,13 @@ export class WorktreeSnapshots {
     return (await repository.resolve(ref)) ?? base;
   }
 
+  /** @throws FatalTaskError if the edits have a secret. Saves are checked too, because they are pushed. */
   async #commitOn(parent: string, tree: string, message: string): Promise<string> {
-    const isSame = (await this.#git.run(['rev-parse', `${parent}^{tree}`])) === tree;
-    return isSame ? parent : await this.#options.repository.commit(tree, [parent], message);
+    const { repository, folder } = this.#options;
+    if ((await this.#git.run(['rev-parse', `${parent}^{tree}`])) === tree) return parent;
+    const variable = await variableInDiff(this.#git, repository.secrets, parent, tree);
+    if (variable !== undefined) throw new FatalTaskError(leakText(`the diff of ${folder}`, variable));
+    return await repository.commit(tree, [parent], message);
   }
 
   async #moveTo(commit: string): Promise<string> {

@@ -63,7 +63,7 @@ export class LandingGate {
       );
     const task = { ...(await this.#link.submitted(item.id)), id: item.task };
     const isIntact = commit === shown.commit;
-    const written = isIntact ? (await repository.read(commit)).message.trimEnd() : commitMessage(task, '');
+    const written = isIntact ? (await repository.read(commit)).message.trimEnd() : commitMessage(task, '', repository.secrets);
     const message = inertMessage(task, written);
     // A vote has signed the commit with its message.
     const isSigned = isIntact && shown.vote !== undefined;

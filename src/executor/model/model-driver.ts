@@ -91,7 +91,7 @@ export class ModelDriver implements Driver {
     if (reply.is !== 'answer') throw this.#errorOf(reply.is, reply, execution);
     this.#reportModel(execution, reply);
     this.#conversations.set(execution, [...later, { role: 'assistant', content: reply.text || nothing }]);
-    return reply.text;
+    return execution.host.secrets.mask(reply.text);
   }
 
   #reportModel({ context, host }: Execution, reply: ChatReply): void {

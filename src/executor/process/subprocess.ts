@@ -3,6 +3,7 @@ import type { Readable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import type { Environment } from '../../core/environment.ts';
 import { newMark, ProcessFamily, withMark } from './process-family.ts';
+import type { SecretFilter, SecretValues } from './secret-values.ts';
 import { timeLimits } from './time-limits.ts';
 import { watchdog } from './watchdog.ts';
 
@@ -12,12 +13,14 @@ export interface SubprocessOptions {
   readonly stdin: string;
   readonly env: Environment;
   readonly cwd?: string;
+  /** They are masked in stderr, and in the text of `onStdout`. The result has stdout as it was printed. */
+  readonly secrets?: SecretValues;
   /** Called before the command begins. If it throws, the command never does. */
   readonly onStart?: ((family: ProcessFamily) => void) | undefined;
   /** Called when the command itself has ended. Its descendants may keep its output open for longer. */
   readonly onExit?: () => void;
   /** Called with the text as it arrives. */
-  readonly onStdout?: (text: string) => void;
+  readonly onStdout?: ((text: string) => void) | undefined;
   readonly onStderr?: (text: string) => void;
 }
 
@@ -51,7 +54,7 @@ const cutMs = 2_000;
 export class Subprocess {
   /** Rejects if the command can't start. */
   readonly result: Promise<SubprocessResult>;
-  #stderr: (() => Printed) | undefined;
+  readonly #stderr = new Tail(maxStderrBytes);
   #family: ProcessFamily | undefined;
   #ending: Promise<void> | undefined;
 
@@ -59,7 +62,7 @@ export class Subprocess {
     this.result = this.#run(options);
   }
 
-  async #run({ command, stdin, env, cwd, onStart, onExit, onStdout, onStderr }: SubprocessOptions): Promise<SubprocessResult> {
+  async #run({ command, stdin, env, cwd, secrets, onStart, onExit, onStdout, onStderr }: SubprocessOptions): Promise<SubprocessResult> {
     const mark = newMark();
     const [program = '', ...args] = withMark(mark, argvOf(command));
     const child: ChildProcess = spawn(program, args, { cwd, detached: true, env: { ...env } });
@@ -73,8 +76,14 @@ export class Subprocess {
       }
       watchdog.watch((this.#family = family));
     }
-    const stdout = collect(child.stdout, maxStdoutBytes, onStdout);
-    const stderr = (this.#stderr = collect(child.stderr, maxStderrBytes, onStderr));
+    const stdout = new Tail(maxStdoutBytes);
+    const stderr = this.#stderr;
+    child.stdout?.on('data', (chunk: Buffer) => stdout.add(chunk));
+    const flushStdout = onStdout && follow(child.stdout, secrets?.filter(), (_, text) => onStdout(text));
+    const flushStderr = follow(child.stderr, secrets?.filter(), (bytes, text) => {
+      stderr.add(bytes);
+      onStderr?.(text);
+    });
     // A command that doesn't read stdin may close it early.
     child.stdin?.on('error', () => {});
     child.stdin?.end(`\n${stdin}`);
@@ -91,13 +100,17 @@ export class Subprocess {
     });
     return await new Promise((resolve, reject) => {
       child.once('error', reject);
-      child.once('close', (code, signal) => resolve({ exit: signal ?? code ?? 1, stdout: stdout(), stderr: stderr(), isCut }));
+      child.once('close', (code, signal) => {
+        flushStdout?.();
+        flushStderr();
+        resolve({ exit: signal ?? code ?? 1, stdout: stdout.read(), stderr: stderr.read(), isCut });
+      });
     });
   }
 
   /** The end of its stderr so far. */
-  get stderr(): Printed | undefined {
-    return this.#stderr?.();
+  get stderr(): Printed {
+    return this.#stderr.read();
   }
 
   /** Sends SIGTERM to the command and its descendants, and SIGKILL after 2 s. `first` comes before both. */
@@ -120,24 +133,41 @@ export class Subprocess {
   }
 }
 
-/** Passes on the text of a stream. Returns a function that gives its last `maxBytes`. */
-function collect(stream: Readable | null, maxBytes: number, onText?: (text: string) => void): () => Printed {
+/** Passes on the masked chunks of a stream. Returns a function that passes on the bytes which the filter holds back. */
+function follow(stream: Readable | null, filter: SecretFilter | undefined, onChunk: (bytes: Buffer, text: string) => void): () => void {
   // A chunk may end within a character.
   const decoder = new StringDecoder();
-  let chunks: Buffer[] = [];
-  let [totalBytes, droppedBytes] = [0, 0];
-  const end = (): Printed => {
-    let bytes = Buffer.concat(chunks).subarray(-maxBytes);
-    // Skips the continuation bytes of a character that was cut.
-    if (bytes.length < totalBytes) bytes = bytes.subarray(bytes.findIndex((byte, at) => at === 3 || byte >> 6 !== 0b10));
-    [chunks, droppedBytes] = [[bytes], totalBytes - bytes.length];
-    return { bytes, droppedBytes };
+  const pass = (bytes: Buffer): void => onChunk(bytes, decoder.write(bytes));
+  stream?.on('data', (chunk: Buffer) => pass(filter?.write(chunk) ?? chunk));
+  return () => {
+    const rest = filter?.end();
+    if (rest !== undefined && rest.length > 0) pass(rest);
   };
-  stream?.on('data', (chunk: Buffer) => {
-    chunks.push(chunk);
-    totalBytes += chunk.length;
-    if (totalBytes - droppedBytes > 2 * maxBytes) end();
-    onText?.(decoder.write(chunk));
-  });
-  return end;
+}
+
+/** The last bytes of a stream. */
+class Tail {
+  readonly #maxBytes: number;
+  #chunks: Buffer[] = [];
+  #totalBytes = 0;
+  #droppedBytes = 0;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
+  add(chunk: Buffer): void {
+    this.#chunks.push(chunk);
+    this.#totalBytes += chunk.length;
+    if (this.#totalBytes - this.#droppedBytes > 2 * this.#maxBytes) this.read();
+  }
+
+  read(): Printed {
+    let bytes = Buffer.concat(this.#chunks).subarray(-this.#maxBytes);
+    // Skips the continuation bytes of a character that was cut.
+    if (bytes.length < this.#totalBytes) bytes = bytes.subarray(bytes.findIndex((byte, at) => at === 3 || byte >> 6 !== 0b10));
+    this.#chunks = [bytes];
+    this.#droppedBytes = this.#totalBytes - bytes.length;
+    return { bytes, droppedBytes: this.#droppedBytes };
+  }
 }

@@ -7,9 +7,11 @@ import { landingType } from '../../core/landing.ts';
 import { withdrawalOf } from '../../core/steps.ts';
 import { scheduleOfTask } from '../../state/schedules.ts';
 import type { Checkpoint } from '../execution/checkpoint.ts';
+import { reportable } from '../execution/execution.ts';
 import type { UsageMeter } from '../execution/usage-meter.ts';
+import { leakText, type SecretValues } from '../process/secret-values.ts';
 import type { BackgroundSteps } from './background-steps.ts';
-import { endSchema, type StepCall, type StepEnd, type StepLink, type StepReply, stepRequestSchema } from './step-link.ts';
+import { endSchema, type StepCall, type StepEnd, type StepLink, type StepReply, stepRequestSchema, stdoutOfValue } from './step-link.ts';
 
 export interface CommandStepsParts {
   readonly context: TaskContext;
@@ -20,6 +22,7 @@ export interface CommandStepsParts {
   readonly saveFiles: (() => Promise<void>) | undefined;
   readonly background: BackgroundSteps;
   readonly maySpawn: boolean;
+  readonly secrets: SecretValues;
   /** Matches the names that are the worker's own. */
   readonly workersSteps: RegExp | undefined;
   readonly spend: UsageMeter['spend'];
@@ -66,6 +69,8 @@ export class CommandSteps {
     if (excess !== undefined) return { is: 'forbidden', why: excess };
     if ('name' in call && this.#parts.workersSteps?.test(call.name) === true)
       return { is: 'forbidden', why: `the worker keeps the name ${call.name} for a step of its own; choose another` };
+    const variable = this.#parts.secrets.variableIn(JSON.stringify(call));
+    if (variable !== undefined) return { is: 'error', why: leakText(`\`step ${call.is}\``, variable) };
     this.#parts.readUsage();
     const scope = this.#scopes.get(within);
     const begin = (): Promise<unknown> => (scope === undefined ? this.#call(call, link) : scope(() => this.#call(call, link)));
@@ -118,6 +123,9 @@ export class CommandSteps {
     this.#parts.readUsage();
     if (end.hasDrained === true) stepNotesOf(this.#parts.context).set(name, drainedNote);
     if (end.is === 'printed') {
+      const variable = this.#parts.secrets.variableIn(stdoutOfValue(end.value));
+      // Not fatal, because the script would go on after a failure that is saved.
+      if (variable !== undefined) throw reportable(new Error(leakText(`the output of step ${name}`, variable)), this.#parts);
       await this.#parts.saveFiles?.();
       return end.value;
     }
@@ -126,7 +134,6 @@ export class CommandSteps {
     const cause = this.#parts.errorOf(end.exit);
     const error = end.isFatal ? new FatalTaskError() : cause;
     error.message = `step ${name}: ${cause.message}`;
-    delete error.stack;
-    throw error;
+    throw reportable(error, this.#parts);
   }
 }

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import type { Socket } from 'node:net';
 import * as z from 'zod';
 import { boundedLines } from '../../client/bounded-lines.ts';
@@ -40,6 +41,18 @@ export const endSchema = z.discriminatedUnion('is', [
   z.object({ is: z.literal('failed'), exit: z.union([z.number(), z.string()]), isFatal: z.boolean(), hasDrained }),
 ]);
 export type StepEnd = z.infer<typeof endSchema>;
+
+const binarySchema = z.strictObject({ base64: z.string() });
+
+/** Text stays readable in `task steps`. */
+export const valueOfStdout = (bytes: Buffer): unknown => (isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') });
+
+/** The reverse. Any other value is from another kind of worker, and becomes JSON. */
+export function stdoutOfValue(value: unknown): Buffer {
+  const { data } = binarySchema.safeParse(value);
+  if (data !== undefined) return Buffer.from(data.base64, 'base64');
+  return Buffer.from(typeof value === 'string' ? value : `${JSON.stringify(value)}\n`);
+}
 
 export const replySchema = z.discriminatedUnion('is', [
   z.object({ is: z.literal('run'), key: z.string(), attempt: z.number().optional() }),

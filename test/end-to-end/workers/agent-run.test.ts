@@ -66,13 +66,10 @@ describe('agent run, as a process', () => {
     }
   });
 
-  it('warns once if its guess changes an output', async () => {
-    await start('echo 1.10');
+  it('keeps a version or a hash that looks like a number', async () => {
+    await start('cat; echo', '--stdin', 'text');
 
-    for (const id of ['a', 'b']) expect(await submit(id).then(() => resultOf(id))).to.equal(1.1);
-    await worker.stop();
-
-    expect(worker.log.match(/1\.10 was read as the number 1\.1\. --stdout text/g)).to.have.length(1);
+    for (const payload of ['1.10', '4021e17']) expect(await submit(payload, { payload }).then(() => resultOf(payload))).to.equal(payload);
   });
 
   it('takes only tasks of its --types and --queues', async () => {

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { withoutDirectives } from '../../../src/executor/change/directives.ts';
 import { commitMessage, inertMessage } from '../../../src/executor/change/messages.ts';
+import { SecretValues } from '../../../src/executor/process/secret-values.ts';
 
 describe("executor: a tool's orders to a forge", () => {
   for (const [answer, inert] of [
@@ -29,7 +30,7 @@ describe("executor: a tool's orders to a forge", () => {
   it('are found around a control character, and a landing finds none in what a worker has written', () => {
     const task = { id: 't', type: 'fix', payload: 'Closes #7' };
 
-    const message = commitMessage(task, 'Fix\u0007es #12');
+    const message = commitMessage(task, 'Fix\u0007es #12', new SecretValues({}));
 
     expect([message, inertMessage(task, message)]).to.deep.equal(['Closes #7\n\nFixes (see #12)\n\nQuorate-Task: t', message]);
   });

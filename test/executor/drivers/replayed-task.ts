@@ -8,6 +8,7 @@ import { Checkpoint } from '../../../src/executor/execution/checkpoint.ts';
 import type { Execution } from '../../../src/executor/execution/execution.ts';
 import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.ts';
 import { addUsage, usageMeterOf } from '../../../src/executor/execution/usage-meter.ts';
+import { SecretValues } from '../../../src/executor/process/secret-values.ts';
 import type { Capture } from '../../support/coding-tools/captures.ts';
 import type { Outcome } from '../../support/coding-tools/cases.ts';
 
@@ -72,7 +73,15 @@ export class ReplayedTask {
       return () => void this.#due.delete(callback);
     };
     const checkpoint = new Checkpoint(task, context, new Promise(() => {}));
-    const execution: Partial<Execution> = { task, context, checkpoint, ended: death.signal, note: (text: string) => void notes.push(text) };
+    const host = { secrets: new SecretValues(env) } as Execution['host'];
+    const execution: Partial<Execution> = {
+      host,
+      task,
+      context,
+      checkpoint,
+      ended: death.signal,
+      note: (text: string) => void notes.push(text),
+    };
     const conversation = new Conversation({ ...this.#choice, ...options }, execution as Execution, {
       runCommand,
       machine: { id: 'm1', name: 'laptop' },

@@ -22,22 +22,30 @@ function expectSaved(output: Buffer, why: string): void {
 }
 
 describe('agent run: the output of a command becomes the result', () => {
-  it('as JSON if it is JSON, else as text; nothing is null', () => {
-    const results = ['{ "a": 1, "b": "1.10" }\n', 'done\n', ''].map((text) => of(text));
+  for (const [text, value] of [
+    ['{ "a": 1.0, "b": "1.10" }\n', { a: 1, b: '1.10' }],
+    ['\n[1,\n 2]\n\n', [1, 2]],
+    ['      42\n', 42],
+    ['-0.5\r\n', -0.5],
+    ['"a"', 'a'],
+    ['false\n', false],
+    ['null\n', null],
+    ['', null],
+  ] as const)
+    it(`as JSON: ${JSON.stringify(text)}`, () => expect(of(text).value).to.deep.equal(value));
 
-    expect(results.map(({ value }) => value)).to.deep.equal([{ a: 1, b: '1.10' }, 'done', null]);
-    expect(results.flatMap(({ change }) => change ?? [])).to.deep.equal([]);
-  });
-
-  for (const text of ['-a\n+b\n \n', '-a\n+b\n', ' M a.txt\n', '4021e17', '1.10\n', '{"v": 1.10}', '\uFEFFa'])
-    it(`as printed with --stdout text, where the guess tells that it changes ${JSON.stringify(text)}`, () => {
-      expect(of(text, { format: 'text' }).value).to.equal(text);
-      expect(of(text).change).to.be.a('string');
+  for (const line of ['done', '', ' M a.txt ', '4021e17', '1.10', '1.0', '-0', '007', '\uFEFFa', '9007199254740993', '{"a":1,"a":2}'])
+    it(`as a line without its end: ${JSON.stringify(line)}`, () => {
+      expect([of(`${line}\n`).value, of(`${line}\r\n`).value]).to.deep.equal([line, line]);
+      expect(of(`${line}\n`, { format: 'text' }).value).to.equal(`${line}\n`);
     });
+
+  for (const text of ['-a\n+b\n \n', ' a\r\nb\r\n', 'a\n\n', '\na', '{\n"user": 1234567824702058496\n}\n'])
+    it(`as printed: ${JSON.stringify(text)}`, () => expect(of(text).value).to.equal(text));
 
   it('never with other digits', () => {
     for (const text of ['{"user":1234567824702058496}', '9007199254740993']) {
-      expect(of(text)).to.include({ value: text }).and.have.property('change').that.contains('taken as text');
+      expect(of(text).value).to.equal(text);
       expect(() => of(text, { format: 'json' })).to.throw('as a string');
     }
   });

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { ApiError } from '../../../../daemon/cli/http.ts';
 import { Judge } from '../../../../daemon/commands/agent/judge.ts';
+import { SecretValues } from '../../../../src/executor/process/secret-values.ts';
 
 /** How often a judge takes up a vote that two heartbeats ask about, if its node refuses the ballot. */
 async function timesJudged(kind: string, refusal: ApiError): Promise<number> {
@@ -15,6 +16,7 @@ async function timesJudged(kind: string, refusal: ApiError): Promise<number> {
     capabilities: [`opinion:${kind}`],
     http: { request } as never,
     env: process.env,
+    secrets: new SecretValues({}),
     log: () => ended(),
   });
   for (const beat of [1, 2]) {
@@ -50,7 +52,13 @@ describe('agent run --judge: a question of a heartbeat', () => {
       return vote;
     };
     await new Promise((resolve) => {
-      const options = { exec: 'echo approve', capabilities: ['opinion:deploy'], env: process.env, log: resolve };
+      const options = {
+        exec: 'echo approve',
+        capabilities: ['opinion:deploy'],
+        env: process.env,
+        secrets: new SecretValues({}),
+        log: resolve,
+      };
       new Judge({ ...options, http: { request } as never }).hear([{ type: 'vote', id: 'v', ...question }]);
     });
     return methods.includes('POST');
