@@ -209,15 +209,10 @@ describe('agent run --preset', () => {
 
   it('says in the prompt which results are missing, and why', () => {
     const long = ['a', 'b', 'c'].map((id) => ({ id, state: 'succeeded', result: 'x'.repeat(250_000) }) as const);
-    const after = [
-      ...long,
-      { id: 'd', state: 'succeeded', result: undefined, omitted: true },
-      { id: 'e', state: 'dead', result: undefined },
-    ] as const;
+    const after = [...long, { id: 'e', state: 'dead', result: undefined }] as const;
 
     expect(promptOf({ type: 'do', payload: 'Go.', after }).split('\n\n').slice(3)).to.deep.equal([
       'The result of the earlier task c is omitted, because it is too long. It is in the JSON file $QUORATE_AFTER_FILE.',
-      'The result of the earlier task d is omitted, because it is too long. `quorate task get d -o json` prints it.',
       'The earlier task e has no result, because it is dead.',
     ]);
   });

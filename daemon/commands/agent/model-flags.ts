@@ -50,7 +50,7 @@ export const withModelFlags = (command: Command): Command =>
     .option('--base-url <url>', 'its OpenAI-compatible server, such as http://127.0.0.1:8080/v1 (default: OPENAI_BASE_URL)')
     .option('--api-key-env <name>', `environment variable that has the key (default ${usualKeyVariable})`)
     .option('--price <prices>', 'US dollars per million tokens, such as in=0.15,out=0.60; budgets in usd need it', prices)
-    .option('--params <json>', `further fields of each request, such as '{"temperature":0,"max_tokens":500}'`, requestFields);
+    .option('--params <json>', `further fields of each request, such as '{"max_completion_tokens":4000}'`, requestFields);
 
 /** Undefined without `--model`. @throws CliError for flags that don't fit together. */
 export function modelDriverOf(flags: ModelFlags, args: readonly string[], env: Environment): Driver | undefined {

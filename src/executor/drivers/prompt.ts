@@ -1,4 +1,4 @@
-import type { WorkerTask } from '../../client/index.ts';
+import { FatalTaskError, type WorkerTask } from '../../client/index.ts';
 import { plainTextOf, splitPayload } from '../../contract/prompt.ts';
 
 /** Limit of the predecessors' results in a prompt. The tools refuse or cut a prompt of some megabytes. */
@@ -14,6 +14,15 @@ export function questionOf(task: Prompted): string {
     ...(Object.keys(rest).length === 0 ? [] : [plainTextOf(rest)]),
     ...resultsOf(task.after),
   ].join('\n\n');
+}
+
+/** For a driver that can't read `$QUORATE_AFTER_FILE`. @throws FatalTaskError if the question would lack a result. */
+export function demandWholeQuestion({ after }: Pick<Prompted, 'after'>): void {
+  const length = after.reduce((sum, { result }) => sum + (result === undefined ? 0 : plainTextOf(result).length), 0);
+  if (length <= maxResultsLength) return;
+  throw new FatalTaskError(
+    `the results of the ${after.length} earlier tasks have ${length} characters; the limit of a prompt is ${maxResultsLength}. Split the task, or let the earlier tasks return less`,
+  );
 }
 
 export const formatRuleOf = ({ answerSchema }: Pick<Prompted, 'answerSchema'>): string | undefined =>
@@ -33,9 +42,8 @@ export const asMessage = (text: string): string => (/^\s*[-/!]/.test(text) ? `Ta
 /** A paragraph for each predecessor: its result, or why that is missing. */
 function resultsOf(after: WorkerTask['after']): string[] {
   let room = maxResultsLength;
-  return after.flatMap(({ id, state, result, omitted }) => {
+  return after.flatMap(({ id, state, result }) => {
     const lead = `The result of the earlier task ${id}`;
-    if (omitted === true) return `${lead} is omitted, because it is too long. \`quorate task get ${id} -o json\` prints it.`;
     if (result === undefined) return state === 'succeeded' ? [] : `The earlier task ${id} has no result, because it is ${state}.`;
     const text = plainTextOf(result);
     if (text.length > room) return `${lead} is omitted, because it is too long. It is in the JSON file $QUORATE_AFTER_FILE.`;

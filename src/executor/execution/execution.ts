@@ -56,8 +56,6 @@ async function execute(
     say(text);
     context.output(`quorate: ${host.secrets.mask(text)}\n`);
   };
-  const omitted = task.after.filter((each) => each.omitted).map(({ id }) => id);
-  if (omitted.length > 0) note(`the long results of ${omitted.join(', ')} are omitted; the worker's token needs the scope read for them`);
   const about = {
     QUORATE_TASK_ID: task.id,
     QUORATE_TASK_TYPE: task.type,
@@ -76,6 +74,9 @@ async function execute(
     stepValues: new Map<string, Promise<unknown>>(),
   };
   try {
+    const omitted = task.after.filter((each) => each.omitted).map(({ id }) => id);
+    if (omitted.length > 0)
+      throw new Error(`the worker can't read the long results of ${omitted.join(', ')}; its token needs the scope read`);
     await host.prepareAccess?.().catch((error: unknown) => {
       throw unavailable(task, messageOf(error));
     });

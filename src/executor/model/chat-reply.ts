@@ -53,7 +53,9 @@ const usageBody = z.object({
     prompt_tokens: count,
     completion_tokens: count.catch(0),
     total_tokens: count.catch(0),
-    prompt_tokens_details: z.object({ cached_tokens: count }).catch({ cached_tokens: 0 }),
+    prompt_tokens_details: z
+      .object({ cached_tokens: count.catch(0), cache_write_tokens: count.catch(0) })
+      .catch({ cached_tokens: 0, cache_write_tokens: 0 }),
   }),
 });
 
@@ -88,7 +90,13 @@ export function chatReplyOf(exchange: ChatExchange): ChatReply {
   return {
     ...outcomeOfChoice(choice, exchange.sent),
     model: completion?.model,
-    tokens: tokens ?? { input: estimate(exchange.sent), cached: 0, output: estimate(choice.message.content), areEstimated: true },
+    tokens: tokens ?? {
+      input: estimate(exchange.sent),
+      cached: 0,
+      cacheWritten: 0,
+      output: estimate(choice.message.content),
+      areEstimated: true,
+    },
   };
 }
 
@@ -96,8 +104,10 @@ function tokensIn(json: unknown): TokenCounts | undefined {
   const usage = usageBody.safeParse(json).data?.usage;
   if (usage === undefined) return undefined;
   const { prompt_tokens: input, prompt_tokens_details: details } = usage;
+  const cached = Math.min(input, details.cached_tokens);
+  const cacheWritten = Math.min(input - cached, details.cache_write_tokens);
   // Some servers count the tokens of reasoning only in the total.
-  return { input, cached: Math.min(input, details.cached_tokens), output: Math.max(usage.completion_tokens, usage.total_tokens - input) };
+  return { input, cached, cacheWritten, output: Math.max(usage.completion_tokens, usage.total_tokens - input) };
 }
 
 const normalEnd = /^(stop|stop_sequence|eos|eos_token|end_turn|complete|)$/i;
@@ -110,7 +120,7 @@ function outcomeOfChoice(
   if (/length|max_tokens/i.test(reason))
     return {
       is: 'task',
-      text: `the answer was cut off (finish_reason ${reason}); raise max_tokens with --params, or the server's context`,
+      text: `the answer was cut off (finish_reason ${reason}); raise max_completion_tokens with --params (max_tokens for older servers), or the server's context`,
     };
   if (/filter|safety|refusal/i.test(reason)) return { is: 'task', text: `the server has refused the answer (finish_reason ${reason})` };
   if (!normalEnd.test(reason)) return { is: 'glitch', text: `the answer is unfinished (finish_reason ${reason})` };

@@ -6,7 +6,7 @@ import { anySignal } from '../../core/any-signal.ts';
 import { BoundedMap } from '../../core/bounded-map.ts';
 import { systemTimers } from '../../core/system-time.ts';
 import type { Driver, Turn } from '../drivers/driver.ts';
-import { questionOf } from '../drivers/prompt.ts';
+import { demandWholeQuestion, questionOf } from '../drivers/prompt.ts';
 import type { Execution } from '../execution/execution.ts';
 import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
 import { Bill, type Prices } from './bill.ts';
@@ -83,6 +83,7 @@ export class ModelDriver implements Driver {
     const { task } = execution;
     // An attempt that reports nothing would cost the reserve of its queue.
     execution.spend({});
+    demandWholeQuestion(task);
     if (questionOf(task).trim() === '') throw new FatalTaskError('the prompt is empty, because the row has only empty cells for it');
     const later: readonly ChatMessage[] =
       request === undefined ? [] : [...(this.#conversations.get(execution) ?? []), { role: 'user', content: request }];

@@ -60,15 +60,28 @@ describe('model: the reply of a server', () => {
       is: 'answer',
       text: 'No',
       model: undefined,
-      tokens: { input: 10, cached: 4, output: 20 },
+      tokens: { input: 10, cached: 4, cacheWritten: 0, output: 20 },
     });
-    expect(reply(200, body).tokens).to.deep.equal({ input: 10, cached: 0, output: 5, areEstimated: true });
+    expect(reply(200, body).tokens).to.deep.equal({ input: 10, cached: 0, cacheWritten: 0, output: 5, areEstimated: true });
+  });
+
+  it('charges a quarter more for input that is written to the cache', () => {
+    const bill = new Bill({ input: 2, cached: 0.2, output: 8 });
+    const charge = (details: object) => {
+      const usage = { prompt_tokens: 1000, completion_tokens: 0, prompt_tokens_details: details };
+      return bill.charge(reply(200, { choices: choices({ content: 'No' }), usage }).tokens ?? expect.fail('no usage'));
+    };
+
+    expect(charge({ cache_write_tokens: 1000 })).to.deep.equal({ tokens: 1000, usd: 0.0025 });
+    expect(charge({ cached_tokens: 500, cache_write_tokens: 400 })).to.deep.equal({ tokens: 1000, usd: 0.0013 });
   });
 
   it('loses no money to rounding', () => {
     const bill = new Bill({ input: 0.1, cached: 0.01, output: 0.2 });
 
-    const charges = Array.from({ length: 1000 }, () => Math.round(1e6 * (bill.charge({ input: 2, cached: 1, output: 1 })['usd'] ?? 0)));
+    const charges = Array.from({ length: 1000 }, () =>
+      Math.round(1e6 * (bill.charge({ input: 2, cached: 1, cacheWritten: 0, output: 1 })['usd'] ?? 0)),
+    );
 
     expect(charges.reduce((a, b) => a + b)).to.equal(310);
   });

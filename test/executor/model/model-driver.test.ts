@@ -111,6 +111,21 @@ describe('model: a worker @slow', () => {
     expect(await client.tasks.get(id)).to.include({ state: 'pending', attempt: 0 });
   });
 
+  it("lets a task die if its predecessors' results don't fit into a prompt, and asks no model", async () => {
+    script = () => ({ content: 'x'.repeat(250_000) });
+    const after = ['a', 'b', 'c'].map((name) => `${id}-${name}`);
+    await work();
+
+    for (const each of after) await submit({ id: each, answerSchema: undefined });
+    await submit({ after });
+
+    expect(await ended())
+      .to.include({ state: 'dead', attempt: 1 })
+      .and.have.property('error')
+      .that.contains('have 750000 characters');
+    expect(calls).to.have.length(3);
+  });
+
   const good = { content: '{"score":1}' };
   const completion = (more: object): ModelMove => ({ status: 200, body: { choices: [{ message: good }], ...more } });
 
