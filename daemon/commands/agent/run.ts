@@ -16,11 +16,11 @@ import { SecretValues } from '../../../src/executor/process/secret-values.ts';
 import { isTag, tagRule } from '../../../src/state/input-rules.ts';
 import { amount } from '../../cli/amounts.ts';
 import { durationFrom, list, pairs, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
+import { clusterVariables } from '../../cli/cluster-variables.ts';
 import type { Context } from '../../cli/context.ts';
 import { forPeople, interrupted, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openOperatorSession, openSession, operatorFlag } from '../../cli/session.ts';
-import type { GlobalFlags } from '../../cli/settings.ts';
 import { detachedVariable, DetachedWorker } from '../../machine/workers.ts';
 import { openBallotSession } from '../vote/own-ballot.ts';
 import { type ChangeFlags, changeOptionsOf, withChangeFlags } from './change-flags.ts';
@@ -260,8 +260,7 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
     [detachedVariable]: _detachedAs,
     ...inherited
   } = context.env;
-  const { context: named } = command.optsWithGlobals<GlobalFlags>();
-  const env = named === undefined ? inherited : { ...inherited, QUORATE_CONTEXT: named };
+  const env = { ...inherited, ...clusterVariables(session, command.optsWithGlobals()) };
   const judge = opinion === undefined ? undefined : new Judge({ exec: opinion, capabilities, http, log, env, secrets });
   const { swarms, weight, ttl: ttlMs, role, group, account, concurrency = preset === undefined ? 4 : 1 } = flags;
   // `--race` names tools as capabilities.

@@ -1,12 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
+import type { Environment } from '../../../src/core/environment.ts';
 import { lockBounds } from '../../../src/state/bounds.ts';
 import { brokenLockIn, lockPath } from '../../cli/answers/locks.ts';
 import { duration, durationFrom, durationText, wholeNumber } from '../../cli/arguments.ts';
+import { clusterVariables } from '../../cli/cluster-variables.ts';
 import type { Context } from '../../cli/context.ts';
 import { CommandExit, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openSession, type Session } from '../../cli/session.ts';
+import type { GlobalFlags } from '../../cli/settings.ts';
 import { orMissing } from '../../cli/watch.ts';
 import { runUnderLock } from './run-under-lock.ts';
 import { followLock, listLocks, showLock } from './show-locks.ts';
@@ -71,7 +74,7 @@ export function addLockCommand(program: Command, context: Context): void {
         if (watch || breaks) throw usageError(`${watch ? '--watch' : '--break'} runs no command`, 'leave out one of them');
         if (!isDeepStrictEqual(typed.slice(-argv.length), argv))
           throw usageError("the command's arguments are mixed with those of quorate", afterDashes);
-        return await run(name, argv, flags, session);
+        return await run(name, argv, flags, session, variablesOf(command, session));
       }
       // An empty variable after `--` must not look like a command that has succeeded.
       if (Object.keys(flags).length > 0 || typed.at(-1) === '--') throw usageError('the command is missing', afterDashes);
@@ -84,11 +87,17 @@ export function addLockCommand(program: Command, context: Context): void {
 /** Commander keeps the arguments as they were typed, but doesn't declare them. */
 const typedArguments = (program: Command): readonly unknown[] => [Reflect.get(program, 'rawArgs')].flat();
 
-async function run(name: string, command: readonly string[], flags: RunFlags, session: Session): Promise<void> {
+/** The command acts as the holder, in the cluster of its lock. */
+function variablesOf(command: Command, session: Session): Environment {
+  const flags = command.optsWithGlobals<GlobalFlags>();
+  return { ...clusterVariables(session, flags), ...(flags.token !== undefined && { QUORATE_TOKEN: flags.token }) };
+}
+
+async function run(name: string, command: readonly string[], flags: RunFlags, session: Session, variables: Environment): Promise<void> {
   const { slots, wait, ttl, value, leaveRunning = false, hold, ifBusy } = flags;
   const options = { slots, waitMs: wait, ttlMs: ttl, value };
   const holdMs = hold === 0 ? undefined : hold;
-  const code = await runUnderLock({ name, options, command, leavesRunning: leaveRunning, holdMs, busyCode: ifBusy }, session);
+  const code = await runUnderLock({ name, options, command, variables, leavesRunning: leaveRunning, holdMs, busyCode: ifBusy }, session);
   if (code !== 0) throw new CommandExit(code);
 }
 

@@ -1,6 +1,7 @@
 import { failedWith } from '../../../src/client/answers.ts';
 import { createClient } from '../../../src/client/client.ts';
 import type { HeldLock, LockWrapper, LockOptions } from '../../../src/client/calls/hold-lock.ts';
+import type { Environment } from '../../../src/core/environment.ts';
 import { inheritedDescriptors, isUnderNohup } from '../../../src/executor/process/inheritance.ts';
 import { LockedCommand, passedSignals } from '../../../src/executor/process/locked-command.ts';
 import { watchdog } from '../../../src/executor/process/watchdog.ts';
@@ -14,6 +15,8 @@ export interface LockedRun {
   readonly name: string;
   readonly options: LockOptions;
   readonly command: readonly string[];
+  /** Variables that replace those of this process. */
+  readonly variables: Environment;
   readonly leavesRunning: boolean;
   readonly holdMs: number | undefined;
   /** The exit code if the lock is not free in time. Nothing is printed then. */
@@ -22,7 +25,7 @@ export interface LockedRun {
 
 /** Waits for the lock, runs the command, and returns its exit code once the lock is released. */
 export async function runUnderLock(given: LockedRun, session: Session): Promise<number> {
-  const { name, options, command, leavesRunning, busyCode } = given;
+  const { name, options, command, variables, leavesRunning, busyCode } = given;
   const { interrupt, catchSignals, isRedirected, env, err } = session.context;
   const { endpoints, memory, token, tls, learnVoters, timeoutMs } = session.settings;
   const inherited = { descriptors: inheritedDescriptors(), ignoresHangup: isUnderNohup(isRedirected) };
@@ -36,7 +39,13 @@ export async function runUnderLock(given: LockedRun, session: Session): Promise<
   });
   const run = ({ fence, signal }: HeldLock): Promise<number> => {
     const note = (line: string): void => err(`quorate: ${line}\n`);
-    locked = new LockedCommand({ ...inherited, command, env: { ...env, QUORATE_LOCK_FENCE: `${fence}` }, leavesRunning, note });
+    locked = new LockedCommand({
+      ...inherited,
+      command,
+      env: { ...env, ...variables, QUORATE_LOCK_FENCE: `${fence}` },
+      leavesRunning,
+      note,
+    });
     return locked.run(signal);
   };
   const client = createClient({ endpoints, token, tls, learnVoters, memory, timeoutMs });

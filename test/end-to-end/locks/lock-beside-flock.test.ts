@@ -95,7 +95,7 @@ describe('end to end: `quorate lock` beside `flock`', () => {
   const programs = String.raw`
     $W printf '<%s>' '' 'a  b' "it's" '$HOME' '*' $'new\nline\n' $'caf\xe9' $'caf\xe8' ü -- --help; echo
     greet() { :; }; export -f greet
-    env -u PWD -u _ a.b=1 'x y=2' IFS=: OPTIND=7 PS1=x SHLVL=9 LC_ALL=none OLD=$'\xff' $W env -0 | grep -zv ^QUORATE_LOCK_FENCE= | sort -z
+    env -u PWD -u _ a.b=1 'x y=2' IFS=: OPTIND=7 PS1=x SHLVL=9 LC_ALL=none OLD=$'\xff' $W env -0 | grep -zv -e ^QUORATE_LOCK_FENCE= -e ^QUORATE_ENDPOINTS= | sort -z
     $W bash -c 'echo three >&3; cat - "$0" <&5; echo far >&40; ls /proc/$$/fd; :' <(echo sub) 3>&1 5< <(echo five) 9</dev/null 40>&1 | cat
     (umask 027; ulimit -S -s 4000; nice $W sh -c 'umask; nice; grep -v -e resident -e "open files" /proc/self/limits')
     $W grep -e SigBlk -e SigIgn /proc/self/status
