@@ -7,7 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 // nothing but loopback. Arguments go to mocha. TOOLS names a folder that keeps the tools for the next run.
 // PACKAGE names another built checkout, which the suites of the sandbox then run in place of this one.
 
-const packages = ['@anthropic-ai/claude-code@2.1.358', '@openai/codex@0.177.4', '@google/gemini-cli@0.72.0', 'opencode-ai@1.19.5'];
+const packages = ['@anthropic-ai/claude-code@2.1.361', '@openai/codex@0.183.0', '@google/gemini-cli@0.72.0', 'opencode-ai@1.19.6'];
 
 /** Install scripts would run outside the namespace, so the native programs are taken from their own packages. */
 const programs = {

@@ -6,6 +6,7 @@ import { isName, namePattern } from '../../core/ids.ts';
 import type { Execution } from '../execution/execution.ts';
 import { WorkerBrokenError } from '../execution/unavailable.ts';
 import { isSameMachine, type MachineIdentity } from '../process/machine.ts';
+import { newestChangeMs } from '../process/newest-change.ts';
 import type { AccountCheck } from './account-check.ts';
 import type { Turn } from './driver.ts';
 import { budgetError, type PresetChoice, PresetRun, type PresetRunParts } from './preset-run.ts';
@@ -125,11 +126,16 @@ export class Conversation {
     return run;
   }
 
-  async #follow(run: PresetRun, { workspace }: Turn): Promise<unknown> {
+  async #follow(run: PresetRun, turn: Turn): Promise<unknown> {
+    const { workspace } = turn;
+    const startMs = Date.now();
+    const isFirst = turn.round === 1 && turn.earlierWork === undefined && (this.#session?.stage ?? 'opened') === 'opened';
     try {
       const answer = await this.#parts.runCommand(run, this.#execution, workspace);
       this.#execution.checkpoint.amend({ session: this.#session && { ...this.#session, stage: 'begun' } });
       this.#parts.accountCheck.onAnswer();
+      // A later run may only try to check work that is done.
+      if (isFirst || run.denial?.call.kind === 'edit') await this.#demandWork(run, workspace, startMs);
       return answer;
     } catch (error) {
       if (!(error instanceof UnexplainedError) || this.#execution.ended.aborted) throw error;
@@ -140,6 +146,19 @@ export class Conversation {
       this.#reserves = Object.fromEntries(Object.entries(this.#reserves).filter(([unit]) => !(unit in reserved)));
       if (this.#isUsersSession && run.session !== undefined) this.#parts.usersSessions.set(run.session, counted);
     }
+  }
+
+  /** @throws FatalTaskError if the tool was denied a call, and has changed no file. A retry would be denied too. */
+  async #demandWork({ denial }: PresetRun, { folder }: Turn['workspace'], startMs: number): Promise<void> {
+    const { checkpoint, filesFolder, ended } = this.#execution;
+    if (denial === undefined) return;
+    // A file's time has fractions of a millisecond, which `startMs` lacks.
+    if (denial.changes === 'unknown' && (await newestChangeMs([folder, filesFolder], ended)) >= startMs + 1) return;
+    // In this session the model would only ask for the permission again.
+    checkpoint.amend({ session: this.#session && { ...this.#session, stage: 'abandoned' } });
+    const { name } = this.#choice;
+    const advice = presets[name].toPermit[denial.call.kind === 'edit' ? 'edit' : 'other'];
+    throw new FatalTaskError(`${name} was denied ${denial.call.name}, and has changed nothing; ${advice}`);
   }
 
   /** Runs the tool in a session that the checkpoint doesn't keep. */

@@ -7,6 +7,7 @@ import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
 import { ExitError } from '../process/exit-error.ts';
 import type { Printed, SubprocessResult } from '../process/subprocess.ts';
 import type { ToolConfinement } from '../sandbox/sandbox.ts';
+import { type Denial, denialIn } from './denial.ts';
 import { JsonValues, Lines } from './lines.ts';
 import type { ToolPhase, ToolReport } from './preset.ts';
 import { type PresetName, presets } from './presets.ts';
@@ -69,7 +70,7 @@ export class PresetRun implements TaskCommand {
   readonly #choice: PresetChoice;
   readonly #execution: Execution;
   readonly #parts: PresetRunParts;
-  readonly #report: ToolReport = { notes: new Set() };
+  readonly #report: ToolReport = { calls: [], notes: new Set() };
   readonly #read: (value: unknown) => string | undefined;
   readonly #file: SessionFile | undefined;
   readonly #stopping = new AbortController();
@@ -95,7 +96,7 @@ export class PresetRun implements TaskCommand {
     this.sandbox = sandbox;
     this.cancelSignal = cancelSignal;
     [this.#choice, this.#execution, this.#parts] = [choice, execution, parts];
-    this.#read = reader(this.#report);
+    this.#read = reader(this.#report, message);
     this.#file =
       sessionFormat && new SessionFile(sessionFormat, { env, folder, stateHome: sandbox?.stateHome }, () => this.#reportProgress());
     this.cost = new RunCost({ report: this.#report, file: this.#file, spent, sessions });
@@ -117,6 +118,10 @@ export class PresetRun implements TaskCommand {
 
   get hasAnswered(): boolean {
     return this.#report.phase?.is === 'answered';
+  }
+
+  get denial(): Denial | undefined {
+    return denialIn(this.#report.calls);
   }
 
   /** True if it has failed before the model began, and its session may be the cause: it is gone, or too long. */

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import type { Environment } from '../../core/environment.ts';
 import type { ToolNeeds } from '../sandbox/tool-home.ts';
+import type { CodingCall } from './denial.ts';
 import type { SessionFormat } from './session-file.ts';
 import type { Trouble } from './trouble.ts';
 
@@ -15,6 +16,8 @@ export interface ToolReport {
   phase?: ToolPhase;
   /** Its last message. */
   answer?: string | undefined;
+  /** Its calls, in their order. */
+  readonly calls: CodingCall[];
   /** The cost of this run. */
   usd?: number | undefined;
   /** Read and written, cached ones included. */
@@ -53,6 +56,8 @@ export interface Preset {
   readonly resuming: RegExp;
   /** Matches its stderr if it refuses its arguments or settings. */
   readonly refusal: RegExp;
+  /** The advice after a denied edit, and after any other denied call. */
+  readonly toPermit: { readonly edit: string; readonly other: string };
   /** The signal at which it prints its cost and exits. A cancelled task has no later run that could tell it. */
   readonly cancelSignal?: NodeJS.Signals;
   /** Set if its session's file has the usage sooner than its output. */
@@ -60,7 +65,7 @@ export interface Preset {
   /** Its share of the user's home and variables under `--sandbox-tool`. */
   readonly needs: ToolNeeds;
   /** Returns a function that adds one JSON value of stdout to the report, and returns the text in it for people. */
-  readonly reader: (report: ToolReport) => (value: unknown) => string | undefined;
+  readonly reader: (report: ToolReport, prompt: string) => (value: unknown) => string | undefined;
   /** Adds a line of stderr to the report. */
   readonly onLogLine?: (report: ToolReport, line: string) => void;
   /** The error in the stderr or exit code of a failed run, if that says more than the one `printed` on stdout. */

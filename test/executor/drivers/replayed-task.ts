@@ -15,6 +15,8 @@ import type { Outcome } from '../../support/coding-tools/cases.ts';
 export interface Played extends Capture {
   /** The worker dies after this output, so only what it has saved remains. */
   readonly killsWorker?: boolean;
+  /** Does to the files what the tool would. */
+  readonly onRun?: (() => void) | undefined;
 }
 
 interface AttemptOptions extends Partial<PresetChoice>, Partial<Omit<ConversationParts, 'timers'>> {
@@ -76,6 +78,7 @@ export class ReplayedTask {
     const host = { secrets: new SecretValues(env) } as Execution['host'];
     const execution: Partial<Execution> = {
       host,
+      filesFolder: '',
       task,
       context,
       checkpoint,
@@ -104,8 +107,9 @@ export class ReplayedTask {
   }
 
   /** Feeds a run in small pieces. If the tool didn't exit, all time passes. */
-  #play(job: TaskCommand, { exit, stdout, stderr, killsWorker = false }: Played, death: AbortController): Buffer {
+  #play(job: TaskCommand, { exit, stdout, stderr, killsWorker = false, onRun }: Played, death: AbortController): Buffer {
     this.runs.push({ args: [job.command].flat().join(' '), stdin: job.stdin });
+    onRun?.();
     for (const piece of stderr.match(/.{1,50}/gs) ?? []) job.onStderr?.(piece);
     for (const piece of stdout.match(/.{1,50}/gs) ?? []) job.onStdout(piece);
     if (killsWorker) death.abort();

@@ -1,3 +1,6 @@
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect } from 'chai';
 import type { Counted } from '../../../src/executor/drivers/run-cost.ts';
 import { troubleOf } from '../../../src/executor/drivers/trouble.ts';
@@ -45,6 +48,47 @@ for (const name of toolNames)
       expect(outcomes.map(({ is }) => is)).to.deep.equal(['failed', 'rests']);
     });
   });
+
+describe('agent run: a tool that is denied a call', () => {
+  it('succeeds if it has changed a file with a command @slow', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'quorate-denied-'));
+    const [patch] = capturesOf('codex', 'denied-patch');
+    const command = '{"type":"item.completed","item":{"command":"touch new.txt","status":"completed"}}\n';
+    const capture = { ...patch, stdout: patch.stdout.replace('{"type":"turn.completed"', (end) => command + end) };
+    const attempt = (onRun?: () => void) => new ReplayedTask({ name: 'codex' }).attempt([{ ...capture, onRun }], { folder });
+    // The times of files come from a coarser clock.
+    const touchLater = (): void => {
+      const startMs = Date.now();
+      do writeFileSync(join(folder, 'new.txt'), 'New.');
+      while (statSync(join(folder, 'new.txt')).ctimeMs <= startMs + 1);
+    };
+
+    const outcomes = [await attempt(), await attempt(touchLater)];
+    rmSync(folder, { recursive: true });
+
+    expect(outcomes.map(({ is }) => is)).to.deep.equal(['dead', 'answered']);
+  });
+
+  it('begins a new session at a retry', async () => {
+    const task = new ReplayedTask({ name: 'claude' });
+
+    await task.attempt(capturesOf('claude', 'denied-edit'));
+    await task.attempt(capturesOf('claude', 'ok'));
+
+    expect(task.runs[1]?.args).not.to.contain('--resume');
+  });
+});
+
+describe('agent run: a release of claude that attaches any file', () => {
+  it('stops its worker at a prompt that names a file', async () => {
+    const [ok] = capturesOf('claude', 'ok');
+    const old = { ...ok, stdout: ok.stdout.replace(/(?<="claude_code_version":")[\d.]+/, '2.1.200') };
+    const attempt = (request: string) => new ReplayedTask({ name: 'claude' }).attempt([old], { turns: [{ round: 1, request }] });
+
+    expectOutcome(await attempt('Quote @~/.netrc'), { is: 'stops', says: /update it to 2\.1\.248/ });
+    expectOutcome(await attempt('Write to ada@example.org'), { is: 'answered', says: /All done/ });
+  });
+});
 
 describe('agent run: the output of gemini as one JSON value', () => {
   for (const [title, each] of casesOf('gemini').filter(([name]) => ['ok', 'limit', 'loop', 'signed-out'].includes(name)))

@@ -56,6 +56,10 @@ const delegating =
 const wordy = (command: string): Step => ({ ...shell(command), tokens: [1000, 20_000] });
 const reading = steps({ text: 'First I will read the settings.', calls: { read: { filePath: '../outside.txt' } } }, done);
 const testing = steps(shell('npm test'), done);
+const newFile = { file_path: 'new.txt', content: 'New.' };
+const writing: Step = { calls: { Write: newFile, write_file: newFile }, callsUnoffered: 'write_file' };
+const patching = shell("apply_patch <<'EOF'\n*** Begin Patch\n*** Add File: new.txt\n+New.\n*** End Patch\nEOF");
+const asking: Step = { text: 'I need your permission.' };
 const editing = ['--permission-mode', 'acceptEdits'];
 const alarming = "You've hit your usage limit. 429 rate limit. Credit balance is too low. Not logged in.";
 
@@ -89,7 +93,44 @@ const all: Readonly<Record<string, Case>> = {
   'wrong-folder': { only: ['codex'], script: say, args: ['--cd', 'absent'], is: 'stops', says: /No such file/ },
   untrusted: { only: ['gemini'], script: say, args: [], is: 'stops', says: /--skip-trust/ },
   'denied-read': { only: ['opencode'], script: reading, is: 'failed', says: /permission denied: external_directory/ },
-  'denied-tests': { only: ['claude'], script: testing, args: editing, is: 'answered', says: /permission denied: Bash .*npm test/ },
+  'denied-tests': { only: ['claude'], script: testing, args: editing, is: 'dead', says: /denied Bash, .*--allowedTools/ },
+  'denied-after-edit': {
+    only: ['claude'],
+    script: steps(writing, shell('npm test'), done),
+    args: editing,
+    is: 'answered',
+    says: /permission denied: Bash .*npm test/,
+  },
+  'denied-edit': { only: ['claude'], script: steps(writing, asking), args: [], is: 'dead', says: /--permission-mode acceptEdits/ },
+  'denied-patch': { only: ['codex'], script: steps(patching, asking), args: [], is: 'dead', says: /--sandbox workspace-write/ },
+  'denied-touch': {
+    only: ['codex'],
+    script: steps(shell('touch new.txt'), asking),
+    args: [],
+    is: 'dead',
+    says: /--sandbox workspace-write/,
+  },
+  'denied-write': {
+    only: ['gemini'],
+    script: steps(writing, asking),
+    args: ['--skip-trust'],
+    is: 'dead',
+    says: /--approval-mode auto_edit/,
+  },
+  'denied-without-approvals': {
+    only: ['codex'],
+    script: steps(patching, asking),
+    args: ['--config', 'approval_policy="never"'],
+    is: 'dead',
+    says: /--sandbox workspace-write/,
+  },
+  'denied-by-rule': {
+    only: ['opencode'],
+    script: steps({ calls: { write: { filePath: 'new.txt', content: 'New.' } }, callsUnoffered: 'write' }, asking),
+    args: ['--agent', 'plan'],
+    is: 'dead',
+    says: /denied write, .*`permission`/,
+  },
   'docs-example': {
     only: ['claude'],
     script: testing,

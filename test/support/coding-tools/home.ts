@@ -65,7 +65,7 @@ const setups = (url: string, signIn: SignIn): Record<ToolName, Setup> => ({
       '.config/opencode/opencode.json': JSON.stringify({
         autoupdate: false,
         share: 'disabled',
-        model: 'anthropic/claude-sonnet-4-5',
+        model: 'anthropic/claude-sonnet-4-6',
         provider: { anthropic: { options: { baseURL: `${url}/v1` } } },
       }),
     },

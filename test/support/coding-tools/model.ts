@@ -9,6 +9,8 @@ import type { ToolName } from './tools.ts';
 export interface Step extends Partial<Omit<Reply, 'call'>> {
   /** Inputs by the name of a tool. The model calls the one that it is offered. */
   readonly calls?: Readonly<Record<string, object>>;
+  /** The one of `calls` that the model tries if it is offered none of them. */
+  readonly callsUnoffered?: string;
   readonly refuse?: Refusal;
   /** More headers of the refusal. */
   readonly headers?: Readonly<Record<string, string>>;
@@ -65,7 +67,7 @@ export async function startModel(script: Script, accepts: (authorization: string
     const step: Step = isAside
       ? { text: '{"title": "A test"}', tokens: [0, 0] }
       : await script({ ...conversation, marks: JSON.stringify(body).match(/MARK-[A-Z]+/g) ?? [] });
-    const { calls = {}, refuse, resetsAtMs = Date.now() + 3_600_000, tokens = [1000, 100], ...reply } = step;
+    const { calls = {}, callsUnoffered, refuse, resetsAtMs = Date.now() + 3_600_000, tokens = [1000, 100], ...reply } = step;
     if (response.destroyed) return undefined;
     if (refuse !== undefined) {
       const [status, error, headers] = provider.refusals(Math.ceil(resetsAtMs / 1000))[refuse];
@@ -73,7 +75,7 @@ export async function startModel(script: Script, accepts: (authorization: string
         .writeHead(status, { 'content-type': 'application/json', ...headers, ...step.headers })
         .end(JSON.stringify({ type: 'error', error }));
     }
-    const [call] = conversation.tools.flatMap((tool) => {
+    const [call] = [...conversation.tools, ...(callsUnoffered === undefined ? [] : [{ name: callsUnoffered }])].flatMap((tool) => {
       const input = calls[tool.name.replace(/^mcp__.*__/, '')];
       return input === undefined ? [] : { tool, input };
     });

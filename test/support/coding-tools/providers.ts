@@ -66,7 +66,7 @@ const anthropic: Provider = {
         delta: { type: 'input_json_delta', partial_json: JSON.stringify(call.input) },
       });
     const reason = stop === 'length' ? 'max_tokens' : (stop ?? (call === undefined ? 'end_turn' : 'tool_use'));
-    const message = { id: `msg_${id}`, type: 'message', role: 'assistant', model: 'claude-sonnet-4-5', content: [], stop_reason: null };
+    const message = { id: `msg_${id}`, type: 'message', role: 'assistant', model: 'claude-sonnet-4-6', content: [], stop_reason: null };
     return [
       // The count of the output comes only with `message_delta`.
       { type: 'message_start', message: { ...message, usage: { input_tokens: read, output_tokens: 1 } } },

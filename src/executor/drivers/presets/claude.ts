@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../../../core/environment.ts';
 import { jsonIn } from '../../../core/parse-json.ts';
+import { kindsOf } from '../denial.ts';
 import { amount, fields, maybe, maybeText, models, type Preset, sum, sumOfCounts, type ToolReport } from '../preset.ts';
 import { type Trouble, type TroubleFault, troubleOf, unknownResetMs } from '../trouble.ts';
 
@@ -13,7 +14,7 @@ const usage = fields({
   cache_creation_input_tokens: amount,
   total_tokens: amount,
 });
-const message = fields({ id: maybeText, usage, content: maybe(z.array(z.object({ text: maybeText, name: maybeText }))) });
+const message = fields({ id: maybeText, usage, content: maybe(z.array(z.object({ id: maybeText, text: maybeText, name: maybeText }))) });
 const modelUsage = models(
   z.object({ inputTokens: amount, outputTokens: amount, cacheReadInputTokens: amount, cacheCreationInputTokens: amount, costUSD: amount }),
 );
@@ -34,7 +35,7 @@ const eventSchema = fields({
   errors: maybe(z.array(z.string())),
   result: maybeText,
   num_turns: amount,
-  permission_denials: maybe(z.array(z.object({ tool_name: maybeText, tool_input: z.unknown().optional() }))),
+  permission_denials: maybe(z.array(z.object({ tool_name: maybeText, tool_use_id: maybeText, tool_input: z.unknown().optional() }))),
   total_cost_usd: amount,
   usage,
   modelUsage,
@@ -65,6 +66,8 @@ const faults: Readonly<Record<string, TroubleFault>> = {
 /** The first release that knows `client_composed`. */
 const leastVersion = '2.1.248';
 
+const kindOf = kindsOf(/^(Edit|MultiEdit|NotebookEdit|Write)$/, /^(Read|Grep|Glob|ToolSearch|TodoWrite|WebFetch|WebSearch)$/);
+
 const tokensOf = (all: readonly ModelUsage[]): number | undefined => sum(all.map(({ costUSD: _usd, ...counts }) => sumOfCounts(counts)));
 
 /** The number of input tokens that cost as much. Anthropic's models differ in price, but hardly in these ratios. */
@@ -94,16 +97,28 @@ class ClaudeReader {
   readonly #newest = new Map<string | undefined, z.infer<typeof message>>();
   /** A run has several results if work in the background ends after the first. */
   readonly #billed: ModelUsage[] = [];
+  /** The names of the calls since the last result, by their ids. */
+  readonly #calls = new Map<string | undefined, string>();
+  readonly #namesFile: boolean;
   #mark: string | undefined;
   /** Set while the provider rejects requests for a usage limit. */
   #limit: Trouble | undefined;
+  /** Set if nothing that it prints may be passed on. */
+  #refusal: string | undefined;
 
-  constructor(report: ToolReport) {
+  constructor(report: ToolReport, prompt: string) {
+    this.#namesFile = /(^|\s)@\S/.test(prompt);
     this.#report = report;
   }
 
   read(event: ClaudeEvent): string | undefined {
-    const { type } = event;
+    const { type, claude_code_version: version } = event;
+    if (this.#namesFile && version !== undefined && version.localeCompare(leastVersion, 'en', { numeric: true }) < 0)
+      this.#refusal = `version ${version} reads any file that a prompt names as @path; update it to ${leastVersion} or later`;
+    if (this.#refusal !== undefined) {
+      this.#report.phase = { is: 'failed', trouble: { message: this.#refusal, fault: 'setup' } };
+      return undefined;
+    }
     if (type === 'system') this.#onSystem(event);
     if (type === 'stream_event') this.#onStream(event);
     if (type === 'rate_limit_event') this.#onLimit(event);
@@ -112,6 +127,7 @@ class ClaudeReader {
     this.#mark = event.error;
     if (event.error !== undefined) return undefined;
     this.#onMessage(event.parent_tool_use_id, event.message);
+    for (const { id, name } of event.message?.content ?? []) if (name !== undefined) this.#calls.set(id, name);
     return event.message?.content?.flatMap((block) => block.text ?? (block.name === undefined ? [] : `> ${block.name}`)).join('\n');
   }
 
@@ -124,11 +140,9 @@ class ClaudeReader {
   }
 
   #onSystem(event: ClaudeEvent): void {
-    const { subtype, claude_code_version: version, error, error_status: status, tool_use_id: call, usage: used } = event;
+    const { subtype, error, error_status: status, tool_use_id: call, usage: used } = event;
     const report = this.#report;
     if (subtype === 'init') [report.phase, report.session] = [{ is: 'working' }, event.session_id];
-    if (version !== undefined && version.localeCompare(leastVersion, 'en', { numeric: true }) < 0)
-      report.notes.add(`version ${version} reads any file that a prompt names as @path; update it to ${leastVersion} or later`);
     // Its retries end by themselves after minutes. They are worth that time once the model has begun.
     if (subtype === 'api_retry' && this.#newest.size === 0) {
       const why = status === undefined ? "its provider doesn't answer" : `its provider answers ${status} (${error})`;
@@ -173,7 +187,19 @@ class ClaudeReader {
       report.notes.add(
         `permission denied: ${tool} ${JSON.stringify(input ?? {}).replace(/(?<=^.{200}).+/su, '…')}; see its --allowedTools`,
       );
+    this.#listCalls(end);
     this.#bill(end);
+  }
+
+  /** Only a result tells which calls were denied. */
+  #listCalls({ permission_denials: denials = [] }: ClaudeEvent): void {
+    const denied = new Map(denials.map(({ tool_use_id: id, tool_name: name = '' }) => [id, name]));
+    // If it has printed no call, the files have to show what it has done.
+    if (this.#calls.size === 0 && denied.size > 0) this.#report.calls.push({ name: 'unknown', kind: 'other', isDenied: false });
+    // With `--permission-mode plan`, the user wants the run to end there.
+    for (const [id, name] of new Map([...this.#calls, ...denied]))
+      if (name !== 'ExitPlanMode') this.#report.calls.push({ name, kind: kindOf(name), isDenied: denied.has(id) });
+    this.#calls.clear();
   }
 
   #bill({ model_usage_since_last_result: added, modelUsage: ofSession = {}, usage: ofRun, total_cost_usd: usd }: ClaudeEvent): void {
@@ -230,6 +256,10 @@ export const claude: Preset = {
   reportsUsage: 'while-running',
   resuming: /^(-c|-r|--continue|--resume)(=|$)/,
   refusal: /^error: |^--[\w-]+ |^No conversation found/im,
+  toPermit: {
+    edit: 'start the worker with `-- --permission-mode acceptEdits`',
+    other: 'permit the call with `-- --allowedTools`, and edits with `--permission-mode acceptEdits`',
+  },
   // Other stops don't use it, because the session would tell the model that the user has rejected its command.
   cancelSignal: 'SIGINT',
   needs: {
@@ -254,8 +284,8 @@ export const claude: Preset = {
     },
     variables: /^(ANTHROPIC_|CLAUDE_|DISABLE_|BASH_(DEFAULT|MAX)_|(ENABLE_TOOL_SEARCH|MAX_THINKING_TOKENS|API_TIMEOUT_MS|MCP_TIMEOUT)$)/,
   },
-  reader(report) {
-    const reader = new ClaudeReader(report);
+  reader(report, prompt) {
+    const reader = new ClaudeReader(report, prompt);
     return (value) => reader.read(eventSchema.parse(value) ?? {});
   },
 };

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../../../core/environment.ts';
 import { commonSkills } from '../../sandbox/tool-home.ts';
+import type { CodingCall } from '../denial.ts';
 import { amount, fields, maybeText, type Preset, sumOfCounts, uncountedSubagents } from '../preset.ts';
 import { fileEndingIn, type SessionFormat, timeMs } from '../session-file.ts';
 import { type Trouble, troubleOf } from '../trouble.ts';
@@ -10,17 +11,27 @@ import { type Trouble, troubleOf } from '../trouble.ts';
 const eventSchema = fields({
   type: maybeText,
   thread_id: maybeText,
-  item: fields({ type: maybeText, text: maybeText, command: maybeText, tool: maybeText }),
+  item: fields({ type: maybeText, text: maybeText, command: maybeText, tool: maybeText, status: maybeText, aggregated_output: maybeText }),
   // These two include the cached and the reasoning tokens.
   usage: fields({ input_tokens: amount, output_tokens: amount }),
   message: maybeText,
   error: fields({ message: maybeText }),
 });
+type CodexItem = NonNullable<NonNullable<z.infer<typeof eventSchema>>['item']>;
 
 /** Codex has the status only in its text. For a 400 the text is the provider's JSON. */
 function codexTrouble(message: string | undefined): Trouble {
   const status = message?.startsWith('{') === true ? '400' : /(?:unexpected status|last status:) (\d{3})/.exec(message ?? '')?.[1];
   return troubleOf(message, status === undefined ? undefined : Number(status));
+}
+
+/** The output of a command that its sandbox has stopped. */
+const confined = /Command denied by sandbox|Read-only file system/;
+
+function callsIn({ type, command, status, aggregated_output: output = '' }: CodexItem): CodingCall[] {
+  if (type === 'file_change') return [{ name: 'apply_patch', kind: 'edit', isDenied: status === 'failed' || status === 'declined' }];
+  if (command === undefined) return [];
+  return [{ name: 'a command', kind: 'other', isDenied: status === 'declined' || (status === 'failed' && confined.test(output)) }];
 }
 
 const recordSchema = z.object({
@@ -59,6 +70,10 @@ export const codex: Preset = {
   reportsUsage: 'at-end',
   resuming: /^resume$/,
   refusal: /^error: |^Error (loading|parsing|finding) |^Error: .*(config|provider|profile|os error|resume)|^Failed to read output schema/m,
+  toPermit: {
+    edit: 'start the worker with `-- --sandbox workspace-write`',
+    other: 'start the worker with `-- --sandbox workspace-write`, and name further folders with `--add-dir`',
+  },
   sessionFormat,
   needs: {
     folders: [
@@ -90,8 +105,13 @@ export const codex: Preset = {
     if (type === 'turn.failed') report.phase = { is: 'failed', trouble: codexTrouble(error?.message) };
     if (type === 'turn.completed') [report.totals, report.phase] = [{ tokens: sumOfCounts(usage) }, { is: 'answered' }];
     if (type !== 'item.completed') return undefined;
+    report.calls.push(...callsIn(item ?? {}));
     if (item?.tool === 'spawn_agent') report.notes.add(uncountedSubagents);
     if (item?.type === 'agent_message') return (report.answer = item.text);
     return item?.command === undefined ? undefined : `> ${item.command}`;
+  },
+  onLogLine(report, line) {
+    // If it may ask for no approval, it prints no event for the patch.
+    if (/ ERROR .* error=patch rejected/.test(line)) report.calls.push({ name: 'apply_patch', kind: 'edit', isDenied: true });
   },
 };

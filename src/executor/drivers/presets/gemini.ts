@@ -3,19 +3,21 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { readUntrusted } from '../../process/untrusted-files.ts';
 import { commonSkills } from '../../sandbox/tool-home.ts';
+import { kindsOf } from '../denial.ts';
 import { JsonValues } from '../lines.ts';
 import { amount, fields, maybe, maybeText, models, type Preset, sum, type ToolReport } from '../preset.ts';
 import { fileEndingIn, type SessionFormat, timeMs } from '../session-file.ts';
 import { type Trouble, troubleOf } from '../trouble.ts';
 import { geminiHome, inheritedTrust } from './gemini-trust.ts';
 
-const errorSchema = fields({ message: maybeText, code: amount });
+const errorSchema = fields({ type: maybeText, message: maybeText, code: amount });
 const eventSchema = fields({
   type: maybeText,
   session_id: maybeText,
   role: maybeText,
   content: maybeText,
   tool_name: maybeText,
+  tool_id: maybeText,
   message: maybeText,
   status: maybeText,
   error: errorSchema,
@@ -31,6 +33,12 @@ const setupCodes: ReadonlySet<number> = new Set([41, 44, 52, 55]);
 /** Warnings with which it ends a run early, and exits with 0. */
 const stopping = /^(Loop detected|Maximum session turns|Agent execution stopped)/;
 
+const kindOf = kindsOf(/^(write_file|replace)$/, /^(read_|list_directory|glob|grep_|search_|update_topic|web_fetch|google_web_search)/);
+
+/** It hides the calls that its approval mode forbids, so a model that tries one is told that there is no such call. */
+const isDenial = (name: string, errorType: string | undefined): boolean =>
+  errorType === 'policy_violation' || (errorType === 'tool_not_registered' && (kindOf(name) === 'edit' || name === 'run_shell_command'));
+
 /** The code is an HTTP status or an exit code. */
 function geminiTrouble({ message, code = 1 }: NonNullable<z.infer<typeof errorSchema>>): Trouble {
   const trouble = troubleOf(message, code >= 400 ? code : undefined);
@@ -41,6 +49,8 @@ function geminiTrouble({ message, code = 1 }: NonNullable<z.infer<typeof errorSc
 class GeminiReader {
   readonly #report: ToolReport;
   readonly #warnings: string[] = [];
+  /** The names of its calls, by their ids. */
+  readonly #calls = new Map<string | undefined, string | undefined>();
   /** The model's words since its last call. They arrive in pieces. Undefined until it has said or called something. */
   #words: string | undefined;
 
@@ -55,10 +65,17 @@ class GeminiReader {
     if (type === 'message' && role === 'assistant') this.#words = `${this.#words ?? ''}${content}`;
     if (type === 'error' && message !== undefined) this.#warnings.push(message);
     if (type === 'result' || (type === undefined && (response ?? error) !== undefined)) return this.#onResult(event);
+    if (type === 'tool_result') this.#onCallEnded(event);
     if (type !== 'tool_use') return undefined;
+    this.#calls.set(event.tool_id, event.tool_name);
     const said = `${this.#words ?? ''}\n> ${event.tool_name}`.trimStart();
     this.#words = '';
     return said;
+  }
+
+  #onCallEnded({ tool_id: id, error }: GeminiEvent): void {
+    const name = this.#calls.get(id) ?? '';
+    this.#report.calls.push({ name, kind: kindOf(name), isDenied: isDenial(name, error?.type) });
   }
 
   #onResult({ response = this.#words, warnings = this.#warnings, status, error, stats }: GeminiEvent): string | undefined {
@@ -100,6 +117,10 @@ export const gemini: Preset = {
   resuming: /^(-r|--resume)(=|$)/,
   refusal:
     /^Usage: gemini|^Gemini CLI is not running in a trusted|^Error (in \S.*settings\.json|resuming session|authenticating)|^Please set an Auth/m,
+  toPermit: {
+    edit: 'start the worker with `-- --approval-mode auto_edit`',
+    other: 'permit the call in its policies, and edits with `-- --approval-mode auto_edit`',
+  },
   sessionFormat,
   needs: {
     folders: [

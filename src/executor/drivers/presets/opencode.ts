@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../../../core/environment.ts';
 import { borrowedFolder, commonSkills } from '../../sandbox/tool-home.ts';
+import { kindsOf, type CodingCall } from '../denial.ts';
 import { amount, fields, maybe, maybeText, type Preset, sum, sumOfCounts, type ToolPhase, uncountedSubagents } from '../preset.ts';
 import { type Trouble, troubleOf } from '../trouble.ts';
 
@@ -16,6 +17,7 @@ const eventSchema = fields({
   part: fields({
     text: maybeText,
     tool: maybeText,
+    state: fields({ error: maybeText, input: fields({ tool: maybeText }) }),
     reason: maybeText,
     cost: amount,
     tokens: fields({ input: amount, output: amount, reasoning: amount, cache: fields({ read: amount, write: amount }) }),
@@ -29,6 +31,15 @@ const earlyEnds: Readonly<Record<string, string>> = {
   length: "its answer was cut at the model's output limit",
   'content-filter': "its answer was cut by the provider's filter",
 };
+
+const kindOf = kindsOf(/^(edit|write|multiedit|patch|apply_patch)$/, /^(read|grep|glob|list|todowrite|webfetch|websearch|invalid)$/);
+
+/** It hides the calls that its settings forbid altogether, and turns a try of one into the call `invalid`. */
+function callOf(tool: string, error = '', tried = ''): CodingCall {
+  const isHidden = tool === 'invalid' && (kindOf(tried) === 'edit' || tried === 'bash');
+  const name = isHidden ? tried : tool;
+  return { name, kind: kindOf(name), isDenied: isHidden || error.includes('a rule which prevents you') };
+}
 
 function phaseAfter(reason = ''): ToolPhase {
   const message = earlyEnds[reason];
@@ -65,6 +76,7 @@ export const opencode: Preset = {
   reportsUsage: 'while-running',
   resuming: /^(-c|-s|--continue|--session)(=|$)/,
   refusal: /^opencode run \[message|^Error: +(Config|Session not found|File not found|Failed to change directory)/m,
+  toPermit: { edit: 'allow `edit` under `permission` in its settings', other: 'allow it under `permission` in its settings' },
   needs: {
     folders: [
       { name: '.config/opencode', pathOf: folderIn('XDG_CONFIG_HOME', '.config'), settings: /^(?!node_modules$|\.gitignore$|.*lock)/ },
@@ -87,6 +99,7 @@ export const opencode: Preset = {
       [report.tokens, report.usd] = [sum([report.tokens, sumOfCounts(tokens), sumOfCounts(cache)]), sum([report.usd, part?.cost])];
       if (report.phase?.is !== 'failed') report.phase = phaseAfter(part?.reason);
     }
+    if (part?.tool !== undefined) report.calls.push(callOf(part.tool, part.state?.error, part.state?.input?.tool));
     if (part?.tool === 'task') report.notes.add(uncountedSubagents);
     return part?.tool === undefined ? undefined : `> ${part.tool}`;
   },
