@@ -10,7 +10,7 @@ import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts'
 import { example } from '../../cli/example.ts';
 import { jsonItems } from '../../cli/json-items.ts';
 import { noteTo } from '../../cli/output.ts';
-import { jsonOf, textOf, wordsOf } from '../../cli/payload.ts';
+import { jsonOf, jsonOrText, textOf } from '../../cli/payload.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 import { runStepCommand, type StepCommand } from './step-command.ts';
 import { childSchema, replySchema, type StepCall, StepLink, stdoutOfValue } from '../../../src/executor/steps/step-link.ts';
@@ -58,7 +58,7 @@ function addSaving(step: Command, context: Context): void {
       const { fatalExit: fatalExits = [], backoff, attemptTimeout: timeoutMs } = flags;
       const attempts = flags.attempts ?? (timeoutMs === undefined ? undefined : 1);
       if (command.optsWithGlobals<GlobalFlags>().timeout !== undefined)
-        noteTo(context, "--timeout doesn't limit the command of a step; use --attempt-timeout");
+        throw usageError("--timeout doesn't limit the command of a step", 'use --attempt-timeout');
       const value = await askWorker({ is: 'run', name, attempts, backoff }, context, {
         words,
         fatalExits,
@@ -80,7 +80,7 @@ function addSaving(step: Command, context: Context): void {
     .option('--stay', 'the task prefers this agent for its next run')
     .addHelpText('after', example(`quorate step save '{"page": 7}'`))
     .action(async (text: string, { stay = false }: { readonly stay?: boolean }) =>
-      printAnswer({ is: 'save', value: await wordsOf(text, context), stay }, context),
+      printAnswer({ is: 'save', value: checkpointOf(await textOf(text, context)), stay }, context),
     );
   step
     .command('saved')
@@ -153,6 +153,13 @@ function addChildren(step: Command, context: Context): void {
     .action((name: string, spawns: readonly string[], { first = false }: { readonly first?: boolean }) =>
       printAnswer({ is: 'join', name, spawns: spawns.flatMap((each) => list(each)), first }, context),
     );
+}
+
+/** An object or a list is saved as JSON. Other text, such as `1.10` or an ETag in quotes, prints as it was given. */
+function checkpointOf(text: string): unknown {
+  const value = jsonOrText(text);
+  if (typeof value === 'string') return text;
+  return (typeof value === 'object' && value !== null) || String(value) === text.trim() ? value : text;
 }
 
 function msOf(time: string): number {

@@ -38,7 +38,7 @@ export class HandlerCall {
   readonly #attempt: Attempt;
   readonly #client: QuorateClient;
   readonly #tell: (attempt: Attempt, event: AttemptEvent) => void;
-  readonly #leases: Pick<Leases, 'isCertain'>;
+  readonly #leases: Pick<Leases, 'isCertain' | 'watch'>;
   #input: Input = { is: 'claimed' };
   /** Both are made on first use, because they cost more than a quick handler. */
   #abort: AbortController | undefined;
@@ -48,7 +48,7 @@ export class HandlerCall {
     attempt: Attempt,
     client: QuorateClient,
     tell: (attempt: Attempt, event: AttemptEvent) => void,
-    leases: Pick<Leases, 'isCertain'>,
+    leases: Pick<Leases, 'isCertain' | 'watch'>,
   ) {
     this.#leases = leases;
     this.#attempt = attempt;
@@ -117,6 +117,10 @@ export class HandlerCall {
     }
   }
 
+  watchLease(onTime: (leftMs: number) => void): () => void {
+    return this.#leases.watch(this.#attempt, onTime);
+  }
+
   /** Ends a `prepare` that is under way. */
   discard(): void {
     if (this.#input.is === 'fetching') this.abort.abort();
@@ -168,6 +172,15 @@ export function stepNotesOf(context: TaskContext): Map<string, string> {
 export function asWork<Value>(context: object, work: () => Promise<Value>): Promise<Value> {
   const call: HandlerCall | undefined = Reflect.get(context, callKey);
   return call === undefined ? work() : call.asWork(work);
+}
+
+/** Tells the time within which work must end, now and at each change, until the returned function is called. */
+export type LeaseWatch = (onTime: (leftMs: number) => void) => () => void;
+
+/** For one part of `asWork` at a time. Undefined for a context that no worker has made. */
+export function leaseWatchOf(context: object): LeaseWatch | undefined {
+  const call: HandlerCall | undefined = Reflect.get(context, callKey);
+  return call && ((onTime) => call.watchLease(onTime));
 }
 
 /** Names the model whose answer the handler returns. */

@@ -8,6 +8,8 @@ const newsMs = 1000;
 const retryMs = 250;
 /** How long the cluster has to confirm a lease after this process was paused. It allows for an election. */
 const askMs = 3000;
+/** Less than the time that the hold of a patient agent leaves for ending a command. */
+const maxOverrunMs = 2000;
 
 /** The newest sign that the cluster holds the task for this worker. */
 interface Proof {
@@ -73,6 +75,12 @@ export class WorkerLease {
     if (this.#holdMs !== undefined) return nowMs < this.#proof.sentMs + this.certainMs ? undefined : 'cut-off';
     if (nowMs >= this.#endsMs) return 'lost';
     return this.#proof.by !== 'claim' && nowMs >= this.#proof.sentMs + this.certainMs ? 'cut-off' : undefined;
+  }
+
+  /** The time by which work must end if this process stands still: after the lapse, and before the task moves. */
+  get deadlineMs(): number {
+    const lapseMs = Math.max(this.#proof.sentMs + this.certainMs, (this.#wokeMs ?? -Infinity) + askMs);
+    return lapseMs + Math.min(this.certainMs / 8, maxOverrunMs);
   }
 
   /** True until a regular renewal is due. */

@@ -30,6 +30,7 @@ export class Leases {
   readonly #leases = new WeakMap<HeldRun | Attempt, WorkerLease>();
   /** Ends the wait of an attempt whose handler needs a renewal first. */
   readonly #starts = new WeakMap<Attempt, () => void>();
+  readonly #watchers = new WeakMap<Attempt, () => void>();
   /** At a crowded node, all renewals of this worker share a message. Other workers have other moments. */
   #originMs: number | undefined;
 
@@ -67,6 +68,7 @@ export class Leases {
   tick(attempt: Attempt, nowMs: number, pausedMs: number): void {
     // Only a running handler has work to lose.
     if (attempt.isAtWork) this.#ownLeaseOf(attempt).onPause(pausedMs, nowMs);
+    this.#watchers.get(attempt)?.();
     this.#check(attempt, nowMs);
   }
 
@@ -84,6 +86,19 @@ export class Leases {
   /** False once the lease has lapsed, or the cluster has refused it. */
   isCertain(attempt: Attempt): boolean {
     return this.#leaseOf(attempt).lapseAt(this.#nowMs) === undefined;
+  }
+
+  /** Tells the time to the lease's deadline, now and at each change, until the returned function is called. */
+  watch(attempt: Attempt, onTime: (leftMs: number) => void): () => void {
+    let toldMs: number | undefined;
+    const tell = (): void => {
+      const { deadlineMs } = this.#leaseOf(attempt);
+      if (deadlineMs !== toldMs) onTime(deadlineMs - this.#nowMs);
+      toldMs = deadlineMs;
+    };
+    this.#watchers.set(attempt, tell);
+    tell();
+    return () => void this.#watchers.delete(attempt);
   }
 
   get #nowMs(): number {
@@ -124,6 +139,7 @@ export class Leases {
       const { leaseMs, cancelRequested, unhurried = false } = await client.tasks.heartbeat(task.taskId, task.fence, progress, options);
       onTaken();
       lease.onRenewed(leaseMs, sentMs, this.#nowMs);
+      this.#watchers.get(attempt)?.();
       news.isUnhurried = unhurried;
       if (unhurried && attempt.isAtWork) lease.align((this.#originMs ??= sentMs - client.surroundings.random() * lease.intervalMs));
       if (cancelRequested) step(attempt, { is: 'stop', reason: 'cancelled' });

@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { asWork } from '../../client/worker/handler-call.ts';
+import { asWork, leaseWatchOf } from '../../client/worker/handler-call.ts';
 import type { Environment } from '../../core/environment.ts';
 import type { Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
@@ -79,6 +79,7 @@ export async function runFlagCommand(
       ...started,
       cwd,
       onStart,
+      lease: leaseWatchOf(owner.context),
       ...streams,
       timeoutMs,
       signal: owner.ended,

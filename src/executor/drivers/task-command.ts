@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
-import { asWork } from '../../client/worker/handler-call.ts';
+import { asWork, leaseWatchOf } from '../../client/worker/handler-call.ts';
 import { isCancelled } from '../../client/worker/task-runner.ts';
 import type { Environment } from '../../core/environment.ts';
 import type { Execution } from '../execution/execution.ts';
@@ -47,11 +47,14 @@ export interface TaskCommand extends Pick<SubprocessOptions, 'command' | 'stdin'
 export async function runTaskCommand(command: TaskCommand, execution: Execution, workspace: Workspace): Promise<unknown> {
   const files = new TaskFiles(execution.task, await command.sandbox?.openHome(), command.prompt);
   try {
-    return await asWork(execution.context, () => runWithSteps(command, execution, workspace, files));
+    const value = await asWork(execution.context, () => runWithSteps(command, execution, workspace, files));
+    const flaw = files.readUsage();
+    // Another attempt would spend as much again, and no budget would count it.
+    if (flaw !== undefined) throw new FatalTaskError(`the usage in $QUORATE_USAGE_FILE can't be counted: ${flaw}`);
+    return value;
   } finally {
-    const flaw = files.close();
+    files.close();
     execution.carryOver();
-    if (flaw !== undefined) execution.host.log(`task ${execution.task.id}: its usage file is ignored: ${flaw}`);
   }
 }
 
@@ -62,6 +65,7 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
   const errorOf = (exit: Exit['exit']): Error => {
     const ended = { exit, stderr: subprocess?.stderr };
     if (hasEndedWithWorker(host, ended)) return new WorkerBrokenError('the worker stops');
+    if (wasKilledByWatchdog(subprocess, exit)) return frozenError(task);
     if (watch?.stalled.aborted === true) return new Error(messageOf(watch.stalled.reason));
     return background.error() ?? command.errorOf?.(ended) ?? new ExitError(ended, task.id);
   };
@@ -100,6 +104,7 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
         stdin: command.stdin,
         cwd: workspace.folder,
         secrets: host.secrets,
+        lease: leaseWatchOf(context),
         onStart(family) {
           workspace.onStart?.(family);
           background.onStart(family);
@@ -140,6 +145,7 @@ async function supervise(
       throw unavailable(task, `no command can start: ${existsSync(folder) ? messageOf(error) : `the folder ${folder} is gone`}`);
     });
     if (command.stop?.aborted !== true && hasEndedWithWorker(host, ended)) throw new WorkerBrokenError('the worker stops');
+    if (wasKilledByWatchdog(subprocess, ended.exit)) throw frozenError(task);
     const value = valueOf(command.outputOf(ended), execution);
     await background.demandAwaited();
     // A command that is told to end may exit with 0.
@@ -156,6 +162,14 @@ async function supervise(
     await subprocess.gone().finally(() => host.hurry.removeEventListener('abort', killNow));
   }
 }
+
+/** The caller of a step that is killed counts as ended by a signal too. */
+const wasKilledByWatchdog = (subprocess: Subprocess | undefined, exit: Exit['exit']): boolean =>
+  subprocess?.wasOverdue === true && typeof exit === 'string';
+
+/** The cluster may have kept the task for this worker, which can begin it again at once. */
+const frozenError = (task: Execution['task']): Error =>
+  unavailable(task, 'the command was killed, because its worker stood still for longer than the lease', { retryAfterMs: 1 });
 
 /** @throws FatalTaskError if the output is data, and has a secret. */
 function valueOf(printed: Printed, { host: { rules, secrets, answers }, note }: Execution): unknown {

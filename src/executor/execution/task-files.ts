@@ -54,12 +54,11 @@ export class TaskFiles {
     this.#timer = setInterval(() => this.readUsage(), lookMs).unref();
   }
 
-  /** Reports the last usage and removes the files. Returns why the usage was ignored, if it was. */
-  close(): string | undefined {
+  /** Reports the last usage and removes the files. */
+  close(): void {
     clearInterval(this.#timer);
-    const flaw = this.readUsage();
+    this.readUsage();
     this.#remove();
-    return flaw;
   }
 
   #remove(): void {

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
+import type { LeaseWatch } from '../../client/worker/handler-call.ts';
 import type { Environment } from '../../core/environment.ts';
 import { newMark, ProcessFamily, withMark } from './process-family.ts';
 import type { SecretFilter, SecretValues } from './secret-values.ts';
@@ -15,6 +16,8 @@ export interface SubprocessOptions {
   readonly cwd?: string;
   /** They are masked in stderr, and in the text of `onStdout`. The result has stdout as it was printed. */
   readonly secrets?: SecretValues;
+  /** The lease under which it runs. If this process is frozen, the watchdog kills the command at the deadline. */
+  readonly lease?: LeaseWatch | undefined;
   /** Called before the command begins. If it throws, the command never does. */
   readonly onStart?: ((family: ProcessFamily) => void) | undefined;
   /** Called when the command itself has ended. Its descendants may keep its output open for longer. */
@@ -57,12 +60,26 @@ export class Subprocess {
   readonly #stderr = new Tail(maxStderrBytes);
   #family: ProcessFamily | undefined;
   #ending: Promise<void> | undefined;
+  #unwatchLease: (() => void) | undefined;
+  /** The deadline of its lease, or the first one that has passed. */
+  #deadlineMs: number | undefined;
 
   constructor(options: SubprocessOptions) {
     this.result = this.#run(options);
   }
 
-  async #run({ command, stdin, env, cwd, secrets, onStart, onExit, onStdout, onStderr }: SubprocessOptions): Promise<SubprocessResult> {
+  async #run({
+    command,
+    stdin,
+    env,
+    cwd,
+    secrets,
+    lease,
+    onStart,
+    onExit,
+    onStdout,
+    onStderr,
+  }: SubprocessOptions): Promise<SubprocessResult> {
     const mark = newMark();
     const [program = '', ...args] = withMark(mark, argvOf(command));
     const child: ChildProcess = spawn(program, args, { cwd, detached: true, env: { ...env } });
@@ -75,6 +92,10 @@ export class Subprocess {
         throw error;
       }
       watchdog.watch((this.#family = family));
+      this.#unwatchLease = lease?.((leftMs) => {
+        if (!this.wasOverdue) this.#deadlineMs = performance.now() + leftMs;
+        watchdog.setLeaseDeadline(family, leftMs);
+      });
     }
     const stdout = new Tail(maxStdoutBytes);
     const stderr = this.#stderr;
@@ -108,6 +129,11 @@ export class Subprocess {
     });
   }
 
+  /** Whether a deadline of its lease has passed, so that the watchdog may have killed it. */
+  get wasOverdue(): boolean {
+    return this.#deadlineMs !== undefined && performance.now() >= this.#deadlineMs;
+  }
+
   /** The end of its stderr so far. */
   get stderr(): Printed {
     return this.#stderr.read();
@@ -128,6 +154,7 @@ export class Subprocess {
     if (this.#family === undefined) return;
     await this.result;
     await this.#ending;
+    this.#unwatchLease?.();
     watchdog.forget(this.#family);
     this.#family = undefined;
   }

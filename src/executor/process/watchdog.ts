@@ -91,12 +91,14 @@ class Watchdog {
   #shell: WatchdogProgram | undefined;
   #notice = '';
   #keeper: WatchdogProgram | undefined;
-  /** On the machine's monotonic clock, which all its processes share. */
+  /** The deadline of a lock, on the machine's monotonic clock, which all its processes share. */
   #deadlineMs: number | undefined;
+  /** The deadlines of the commands of tasks, on the same clock. */
+  readonly #leaseDeadlinesMs = new Map<ProcessFamily, number>();
 
   /**
-   * Resolves once its programs have shown that they run here. Without a deadline, a keeper runs only for this proof: it
-   * needs all that the reaper needs to kill.
+   * Resolves once its programs have shown that they run here. Until the first deadline, a keeper runs only for this
+   * proof: it needs all that the reaper needs to kill.
    *
    * @throws SetupError if one of them doesn't start.
    */
@@ -125,6 +127,12 @@ class Watchdog {
     this.#tellKeeper();
   }
 
+  /** Kills a task's command in this time, unless it is called again before. A pause of the machine doesn't count. */
+  setLeaseDeadline(family: ProcessFamily, inMs: number): void {
+    this.#leaseDeadlinesMs.set(family, machineMs() + Math.floor(inMs));
+    this.#tellKeeper();
+  }
+
   get isOverdue(): boolean {
     return machineMs() >= (this.#deadlineMs ?? Infinity);
   }
@@ -132,26 +140,29 @@ class Watchdog {
   watch(family: ProcessFamily): void {
     this.#families.add(family);
     this.#tell();
+    if (this.#deadlineMs !== undefined) this.#tellKeeper();
   }
 
   forget(family: ProcessFamily): void {
     this.#families.delete(family);
     this.#tell();
+    if (this.#leaseDeadlinesMs.delete(family) || this.#deadlineMs !== undefined) this.#tellKeeper();
   }
 
   #tell(): void {
     this.#shell ??= this.#startShell();
     this.#shell.tell([...this.#families].join(' '));
-    this.#tellKeeper();
   }
 
   #tellKeeper(): void {
-    if (this.#deadlineMs === undefined) return;
     this.#keeper ??= new WatchdogProgram(keeperScript, (wasReady) => {
       this.#keeper = undefined;
       if (wasReady) this.#tellKeeper();
     });
-    this.#keeper.tell([this.#deadlineMs, ...this.#families].join(' '));
+    const ofLock =
+      this.#deadlineMs === undefined ? [] : Array.from(this.#families, (family) => `lock@${this.#deadlineMs}@${family.toString()}`);
+    const ofTasks = Array.from(this.#leaseDeadlinesMs, ([family, atMs]) => `lease@${atMs}@${family.toString()}`);
+    this.#keeper.tell([...ofLock, ...ofTasks].join(' '));
   }
 
   #startShell(): WatchdogProgram {

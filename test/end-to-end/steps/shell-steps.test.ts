@@ -45,6 +45,18 @@ describe('end to end: quorate step', () => {
     rmSync(cwd, { recursive: true });
   });
 
+  it('prints a checkpoint as it was given', async () => {
+    const script = `for text in 1.10 4021e17 '"etag"' ' a b' 7 '{"page":7}'; do quorate step save "$text"; quorate step saved; done`;
+
+    expect(await endOf('checkpoints', script)).to.include({ result: '1.10\n4021e17\n"etag"\n a b\n7\n{"page":7}\n' });
+  });
+
+  it('refuses a --timeout that would not limit the command', async () => {
+    const { error } = await endOf('unlimited', 'quorate step run slow --timeout 1s -- true');
+
+    expect(error).to.match(/^exit 2: .*--attempt-timeout/s);
+  });
+
   it('prints the bytes that a killed worker has saved, and runs no step again', async () => {
     const script = String.raw`quorate step run a -- sh -c 'echo ran >>runs; printf "\377\0\n\n"' >bytes
       [ "$(quorate step saved)" ] || { quorate step save 'page 7'; echo "$QUORATE_STEP_SOCKET" >left; kill -9 $PPID; exit; }

@@ -3,6 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync,
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { createClient, createWorker } from '../../../src/client/index.ts';
+import { factsOf } from '../../../src/executor/process/process-list.ts';
 import { WorkerProcess } from '../../support/coding-tools/worker-process.ts';
 import { type LocalNode, localNode } from '../../support/api/local-node.ts';
 import { json, post, until } from '../../support/polling.ts';
@@ -70,6 +72,64 @@ describe('agent run, as a process', () => {
     await start('cat; echo', '--stdin', 'text');
 
     for (const payload of ['1.10', '4021e17']) expect(await submit(payload, { payload }).then(() => resultOf(payload))).to.equal(payload);
+  });
+
+  it('keeps such a text also if a schema allows it', async () => {
+    await start('echo 1.10');
+
+    await submit('text', { answerSchema: { type: 'string' } });
+    await submit('number', { answerSchema: { type: 'number' } });
+
+    expect([await resultOf('text'), await resultOf('number')]).to.deep.equal(['1.10', 1.1]);
+  });
+
+  it('lets a task die whose usage no budget could count', async () => {
+    await start(`echo '{"usd": .12}' > "$QUORATE_USAGE_FILE"`);
+
+    await submit('t', { maxAttempts: 3 });
+
+    expect(await until('the error', async () => (await taskOf('t'))?.['error'])).to.contain("QUORATE_USAGE_FILE can't be counted");
+    expect(await taskOf('t')).to.include({ state: 'dead' });
+  });
+
+  describe('while it is frozen', () => {
+    const stubborn = `[ -e pids ] || { trap '' TERM; setsid sleep 600 & echo $$ $! > new; mv new pids; wait; }`;
+    const living = () =>
+      readFileSync(join(cwd, 'pids'), 'utf8')
+        .trim()
+        .split(' ')
+        .filter((pid) => factsOf(Number(pid)) !== undefined);
+    afterEach(() => worker.child.kill('SIGCONT'));
+
+    for (const flags of [
+      ['--patience', '1s'],
+      ['--patience', '0s', '--ttl', '5s'],
+    ])
+      it(`has its command killed before the task moves, with ${flags.join(' ')}`, async () => {
+        await start(stubborn, ...flags);
+        await submit('t', { maxAttempts: 2 }).then(() => made('pids'));
+        const client = createClient({ endpoints: [node.base] });
+        const other = createWorker({ client, agent: { id: 'b', capabilities: [] } }).onTask('t', () => Promise.resolve(living()));
+
+        worker.child.kill('SIGSTOP');
+        await other.start();
+        const { result } = await client.tasks.result('t');
+        await other.drain();
+        client.close();
+
+        expect(result).to.deep.equal([]);
+      });
+
+    it('loses no attempt of a task that the cluster has kept for it', async () => {
+      await start(`${stubborn}; echo again`, '--patience', '1s');
+      await submit('t').then(() => made('pids'));
+
+      worker.child.kill('SIGSTOP');
+      await until('the end of the command', () => living().length === 0 || undefined);
+      worker.child.kill('SIGCONT');
+
+      expect(await resultOf('t')).to.equal('again');
+    });
   });
 
   it('takes only tasks of its --types and --queues', async () => {

@@ -114,16 +114,23 @@ describe('end to end: --sandbox, with real bubblewrap as an ordinary user', func
       .and.not.contain('personal');
   });
 
-  it('follows no link in place of the usage file or the folder of --dir', async () => {
+  it('follows no link in place of the usage file', async () => {
+    const script = 'ln -s "$REAL/usage.json" "$QUORATE_USAGE_FILE"';
+
+    const { usage, state } = await taskIn('usage', `printf '{"usd": 7}' > ../usage.json`, script);
+
+    expect({ state, usd: usage?.usd }).to.deep.equal({ state: 'dead', usd: undefined });
+  });
+
+  it('follows no link in place of the folder of --dir', async () => {
     const script = `
       [ $QUORATE_ROUND = 1 ] || exec touch file
-      ln -s "$REAL/usage.json" "$QUORATE_USAGE_FILE"
       cd ../..; rm -r packages; ln -s "$REAL" packages`;
-    const preparation = `mkdir -p packages/escaped; touch packages/escaped/file; printf '{"usd": 7}' > ../usage.json`;
+    const preparation = 'mkdir -p packages/escaped; touch packages/escaped/file';
 
-    const { usage, state } = await taskIn('links', preparation, script, '--dir packages/escaped --check true');
+    const { state } = await taskIn('links', preparation, script, '--dir packages/escaped --check true');
 
-    expect({ state, usd: usage?.usd }).to.deep.equal({ state: 'succeeded', usd: undefined });
+    expect(state).to.equal('succeeded');
   });
 
   it('has git read in a sandbox while the command runs, which could swap a file for a link', async () => {
