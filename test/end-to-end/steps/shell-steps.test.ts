@@ -113,7 +113,7 @@ describe('end to end: quorate step', () => {
 
       await quorate('answer', /quorate answer (\S+)/.exec(await quorate('waiting'))?.[1] ?? '', 'this one');
 
-      expect(await taskIn('ask')).to.include({ result: 'this one\n7' });
+      expect(await taskIn('ask')).to.include({ result: 'this one\n7\n' });
     } finally {
       await plain.stop();
     }
@@ -124,7 +124,7 @@ describe('end to end: quorate step', () => {
     const dated = `'{"type": "sh", "id": "daily@2030-01-01T00:00:00Z"}'`;
     const script = [`spawn a ${landing}`, `on-cancel b ${landing}`, `spawn c ${dated}`].map((verb) => `quorate step ${verb}; echo $?`);
 
-    expect(await endOf('lands', script.join('\n'))).to.include({ result: '7\n7\n7' });
+    expect(await endOf('lands', script.join('\n'))).to.include({ result: '7\n7\n7\n' });
   });
 
   it('saves the step that uses up the budget, and stops before the next', async () => {
@@ -160,7 +160,7 @@ describe('end to end: quorate step', () => {
       quorate step run hang --attempts 2 --backoff 1ms --attempt-timeout 50ms -- sh -c 'sleep 1000; true' 2>/dev/null || echo late
       echo body | quorate step run post --attempts 2 --backoff 1ms -- sh -c '! grep -q body' || echo unsent`;
 
-    expect(await endOf('tries', script)).to.include({ result: 'unbook\nlate\nunsent' });
+    expect(await endOf('tries', script)).to.include({ result: 'unbook\nlate\nunsent\n' });
     expect(textIn('tries')).to.equal('1\n2\n3');
   });
 

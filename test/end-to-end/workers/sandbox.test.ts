@@ -221,7 +221,7 @@ describe('end to end: --sandbox, with real bubblewrap as an ordinary user', func
 
     expect(await abilitiesWith('steered', '--worktree')).to.equal('read');
     expect(await host.must('quorate token list')).not.to.contain('commands-');
-    expect(await abilitiesWith('own', '')).to.equal(Object.keys(tries).join(' '));
+    expect(await abilitiesWith('own', '')).to.equal(`${Object.keys(tries).join(' ')} `);
   });
 
   it('is widened by flags', async () => {
