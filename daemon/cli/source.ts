@@ -49,8 +49,7 @@ export async function noteSource({ source: own, type, after, batch }: Submitted,
   const { http, printer, context } = session;
   if (context.folder === undefined) return;
   const listed = await http.request('GET', '/v1/agents', { query: { limit: 200, consistency: 'local' } }).catch(() => undefined);
-  const registered = agentsSchema.safeParse(listed).data?.items ?? [];
-  const agents = registered.filter(({ labels }) => type === undefined || claimsType(labels, type));
+  const agents = (agentsSchema.safeParse(listed).data?.items ?? []).filter(({ labels }) => type === undefined || claimsType(labels, type));
   const served = [...new Set(agents.flatMap(({ repository }) => repository ?? []))];
   // The worker of a batch is often started in the same breath, and has not registered yet.
   if (served.length === 0 && own?.hadWorkers !== true && (agents.length > 0 || batch === undefined)) return;
@@ -59,14 +58,8 @@ export async function noteSource({ source: own, type, after, batch }: Submitted,
   const exception = after === undefined ? '' : ', unless the tasks of --after are changes: then only their commits are the base';
   if (source !== undefined) printer.note(`Changes begin in ${sourceText(source)}${exception}`);
   const isOwn = (id: string | undefined): boolean => id !== undefined && own !== undefined && mayBeSame(id, own.repository);
-  if (served.length === 0 || served.some(isOwn)) return;
-  if (own?.hadWorkers === true && !registered.some(({ repository }) => isOwn(repository)))
-    return printer.note(`They wait for a worker of ${own.name}. To change another repository, submit in its checkout`);
-  const why =
-    own === undefined
-      ? 'this folder is in no git repository, so'
-      : `no worker runs in the repository ${own.name} yet; unless one is just starting,`;
-  printer.note(
-    `warning: ${why} changes may be made in ${served.join(' or ')}, at its worker's HEAD. Submit in the checkout that you mean, while its worker runs`,
-  );
+  if ((served.length === 0 && own?.hadWorkers !== true) || served.some(isOwn)) return;
+  if (own === undefined)
+    return printer.note(`This folder is in no git repository, so changes begin at the HEAD of a worker in ${served.join(' or ')}`);
+  printer.note(`They wait for a worker of ${own.name}. To change another repository, submit in its checkout`);
 }

@@ -14,7 +14,7 @@ export function addAgentAndWorkerCommands(program: Command, context: Context): v
     .argument('[args...]', 'see `quorate agent run --help`')
     .allowUnknownOption()
     .helpOption(false)
-    .addHelpText('after', example(`quorate worker --id reader --exec 'wc -w'`))
+    .addHelpText('after', example(`quorate worker --id reader --types count --exec 'wc -w'`))
     .action(async ([first = '--help', ...rest]: readonly string[]) => {
       const verb = first.startsWith('-') ? ['run', first] : [first === 'start' ? 'run' : first];
       await agent.parseAsync([...verb, ...rest], { from: 'user' });

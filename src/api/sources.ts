@@ -1,11 +1,9 @@
 import { type sourceAnswer, sourceHeaderFields } from '../contract/source.ts';
 import type { ViewOf } from '../contract/view.ts';
 import { type LogIndex, type TaskId, taskId } from '../core/ids.ts';
-import { promptsCapability } from '../core/instructions.ts';
-import { baseStep, claimsType, repositoryCapability, sourceHeader, type TaskSource } from '../core/source.ts';
+import { baseStep, sourceHeader, type TaskSource } from '../core/source.ts';
 import type { NodeService } from '../node/service.ts';
 import type { CommandResult } from '../state/results.ts';
-import type { Submission } from '../state/work-fields.ts';
 import { stepNamed } from '../tasks/logbook.ts';
 import { sourcePlaceOf } from '../tasks/sources.ts';
 import type { StoredSource } from '../tasks/task-options.ts';
@@ -18,22 +16,6 @@ export function sourceOfRequest(header: RouteContext['header']): TaskSource | un
   return given === undefined
     ? undefined
     : parsePart(sourceHeaderFields, Object.fromEntries(new URLSearchParams(given)), 'header Quorate-Source');
-}
-
-/**
- * The needs of a task that is submitted in a checkout. If the checkout has a worker for its type, a prompt that has no
- * fields and chooses no agent asks for a change. A model must not answer it with a text.
- */
-export function needsIn(
-  node: Pick<NodeService, 'state'>,
-  { type, requires, queue, swarm, options }: Submission,
-  source: TaskSource,
-): readonly string[] {
-  if (requires.join() !== promptsCapability || (queue ?? swarm ?? options?.race) !== undefined) return requires;
-  const all = [...requires, repositoryCapability(source)];
-  for (const { labels, queues } of node.state().registry.query({ all, any: [], none: [], swarm }, undefined))
-    if (queues === undefined && claimsType(labels, type)) return all;
-  return requires;
 }
 
 export const sourceView = ({ repository, name, commit }: StoredSource): ViewOf<typeof sourceAnswer> => ({ repository, name, commit });

@@ -18,7 +18,7 @@ import { encodeSessionCommand, refusalOfEncoded } from '../wire/commands.ts';
 import { submitJoined } from './joined-submit.ts';
 import { withFirstDigest } from './legacy.ts';
 import { type AnswerTo, indexHeader, type Ok, parsePart, resultOf, type Submit } from './route.ts';
-import { needsIn, sourceOfRequest } from './sources.ts';
+import { sourceOfRequest } from './sources.ts';
 import { traceOptionsOf, withoutSpareHeaders } from './trace-headers.ts';
 import { taskView } from './views.ts';
 
@@ -118,7 +118,7 @@ export function withContext(submitter: Pick<Submitter, 'node' | 'header'>, comma
   const source = sourceOfRequest(submitter.header);
   return source === undefined || submitter.node.state().version < versionWith.sources
     ? traced
-    : { ...traced, requires: needsIn(submitter.node, traced, source), options: { ...traced.options, source } };
+    : { ...traced, options: { ...traced.options, source } };
 }
 
 /**

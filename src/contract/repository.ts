@@ -42,3 +42,8 @@ export function idInFamily(id: string, name: string): string {
 
 /** The id of a family stands for each of its repositories. */
 export const mayBeSame = (one: string, other: string): boolean => one === other || familyOf(one) === other || one === familyOf(other);
+
+const withoutFirstCommit = (id: string): string => id.replace(/-[\da-f]{12}(?=(\.[\da-f]{6})?$)/, '');
+
+/** Like `mayBeSame`, but also for a shallow clone, which has another first commit than a full one. */
+export const isSameProject = (one: string, other: string): boolean => mayBeSame(withoutFirstCommit(one), withoutFirstCommit(other));

@@ -20,13 +20,13 @@ const fence = z.int().min(0);
 export const bindingBody = z.strictObject({
   fence,
   offer: sourceBody.describe("the worker's repository, and its HEAD"),
-  adopt: z.boolean().default(false).describe('the offer may replace a source that no worker serves'),
+  adopt: z.boolean().default(false).describe('before state version 10, the offer may replace a source that no worker serves'),
 });
 
 export const bindingAnswer = z.object({
   outcome: z
     .enum(['here', 'elsewhere', 'unserved'])
-    .describe("elsewhere: release the task; unserved: no worker has the source's repository"),
+    .describe("elsewhere: release the task; unserved, before state version 10: no worker has the source's repository"),
   source: sourceAnswer,
   race: z.string().optional().describe('the race of which the task is a runner'),
 });

@@ -17,6 +17,9 @@ export const instructionCapabilities: readonly string[] = [promptsCapability, fi
 /** An agent with this capability would answer any text, so it gets only the tasks that are meant for it. */
 export const modelCapability = 'quorate.model';
 
+/** An agent with this capability hands its command the payload as JSON, so the command may never read a prompt. */
+export const commandCapability = 'quorate.command';
+
 export const isInstructionCapability = (name: string): boolean => instructionCapabilities.includes(name);
 
 export const hasInstructions = (given: Instructions | undefined): boolean => (given?.prompt ?? given?.answerSchema) !== undefined;

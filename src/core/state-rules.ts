@@ -223,4 +223,7 @@ export const versionWith = {
   openCronSteps: 9,
   /** The token of a worker's commands ends with the worker's token. */
   commandTokensEnd: 9,
+
+  /** A change waits for the workers of the repository in which it was submitted. Before, another may adopt it. */
+  changesStayInRepository: 10,
 } as const;

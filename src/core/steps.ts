@@ -1,6 +1,6 @@
 import { type Cell, drawnId } from './cell.ts';
 import { isName } from './ids.ts';
-import { instructionCapabilities, modelCapability } from './instructions.ts';
+import { commandCapability, instructionCapabilities, modelCapability } from './instructions.ts';
 import { isLandingCapability } from './landing.ts';
 import { shellWord } from './shell-word.ts';
 import { isRepositoryCapability } from './source.ts';
@@ -10,7 +10,7 @@ import { isRepositoryCapability } from './source.ts';
 /** An agent with this capability reads a task's saved steps before it works. No other gets such a task. */
 export const stepsCapability = 'quorate.steps';
 
-const builtIn: ReadonlySet<string> = new Set([stepsCapability, modelCapability, ...instructionCapabilities]);
+const builtIn: ReadonlySet<string> = new Set([stepsCapability, modelCapability, commandCapability, ...instructionCapabilities]);
 
 /** Capabilities or needs as their user gave them. */
 export const withoutBuiltIn = (names: readonly string[]): string[] =>

@@ -255,13 +255,14 @@ class Round {
     // `mayAssign` of version 1 would reject the next ones.
     const isLast = lane.passedOver === maxPassedOver;
     const mayAvoid = !isLast || work.version < versionWith.leaderAvoidsAgents;
-    const takers = (): Iterable<AgentId> => (group.takers ??= this.#workers.takersFor(group.pending));
+    const takers = (): Iterable<AgentId> => (group.takers ??= this.#workers.takersFor(group.pending, task));
     const busy: FreeAgent[] = [];
     let wasAvoided = false;
     const chosen = this.#take(line, task, group, (worker) => {
       const { agent, byType } = worker;
       if (byType !== undefined && !hasSlot(byType, task.type)) return false;
       const isAvoided =
+        !this.#workers.suits(agent, group.pending, task) ||
         (mayAvoid && isPassedOver(task, agent, ts, takers)) ||
         waitsForOther(this.#facts, task, agent, takers) ||
         this.#spread.avoids(task, agent, takers);

@@ -1,4 +1,5 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
+import { landingCapabilities } from '../core/landing.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { type Agent, isBroken } from '../registry/agent.ts';
 import {
@@ -23,7 +24,9 @@ import type { SchedulerMemory } from './scheduler-memory.ts';
 import { strategies, type StrategyName } from './strategies/all.ts';
 import { needsOf } from './signature.ts';
 import type { TypedSlots } from './typed-slots.ts';
-import { isSuspect, type Task } from './task.ts';
+import { sourcePlaceOf } from './sources.ts';
+import { defaultQueue, isSuspect, namedAgentOf, type Task } from './task.ts';
+import { isOpenPrompt, type Taker, unsuitedKindsFor, type WorkerKind, workerKindOf } from './worker-kinds.ts';
 
 /** From so many different requirements on, a round first finds out which types any free agent takes. */
 const manyCrowds = 32;
@@ -33,6 +36,8 @@ const maxPooled = 2 ** 18;
 const maxTypes = 64;
 
 const anyType = [undefined];
+/** Each coding worker can land. */
+const codingNeeds = [landingCapabilities.any];
 
 /** An agent's demand for tasks. */
 export interface DemandEntry {
@@ -89,6 +94,9 @@ export class Workers {
   readonly #withSuspect = new Set<AgentId>();
   readonly #forTakers = { lookups: maxTakerLookups };
   readonly #forBreakers = { lookups: maxTakerLookups };
+  readonly #forKinds = { lookups: maxTakerLookups };
+  /** By the signature and the source of a task. */
+  readonly #unsuited = new Map<string, ReadonlySet<WorkerKind>>();
   /** None is dropped during the round: `schedule` allows for making each once. */
   readonly #crowds = new Map<string, Crowd>();
   /** All free agents, by type. Tells which types none of them takes, once there are many requirements or lanes. */
@@ -153,7 +161,7 @@ export class Workers {
     const { work, ts, memory } = this.#facts;
     if (work.registry.broken === 0) return false;
     const before = this.#forBreakers.lookups;
-    const applies = breakersApply(work, task, ts, (agent) => this.takes(agent, group), this.#forBreakers);
+    const applies = breakersApply(work, task, ts, (agent) => this.takes(agent, group) && this.suits(agent, group, task), this.#forBreakers);
     memory.lookups += before - this.#forBreakers.lookups;
     return applies;
   }
@@ -251,15 +259,43 @@ export class Workers {
     return isAsking && isAble(work, group, agent);
   }
 
-  /** Agents that could take the group's tasks. Not all of them: one more than a task can avoid. */
-  takersFor(group: PendingGroup): readonly AgentId[] {
+  /** False if the agent takes all types, and this task of the group is meant for another kind of worker. */
+  suits(agent: Agent, group: PendingGroup, task: Task): boolean {
+    const { work } = this.#facts;
+    const source = task.extras === undefined ? undefined : sourcePlaceOf(work, task).source;
+    const mayBeChange = source?.hadWorkers === true || work.registry.rarest(codingNeeds, undefined)?.size !== 0;
+    if (!mayBeChange && !(isOpenPrompt(task) && workerKindOf(agent) === 'command')) return true;
+    if (this.#hasNamed(agent, group) || namedAgentOf(task) === agent.id) return true;
+    const name = `${source?.repository} ${source?.hadWorkers} ${group.signature}`;
+    const unsuited = this.#unsuited.get(name) ?? unsuitedKindsFor(work, task, this.#allTakersFor(group));
+    this.#unsuited.set(name, unsuited);
+    return !unsuited.has(workerKindOf(agent));
+  }
+
+  #hasNamed({ id, queues }: Agent, { type, queue }: PendingGroup): boolean {
+    return this.#facts.demand.get(id)?.types?.has(type) === true || (queue !== defaultQueue && queues?.includes(queue) === true);
+  }
+
+  #allTakersFor(group: PendingGroup): Taker[] {
+    const { registry } = this.#facts.work;
+    const takers: Taker[] = [];
+    for (const id of registry.able(group.requires, group.swarm, this.#forKinds)) {
+      const agent = registry.get(id);
+      if (agent !== undefined && this.takes(agent, group)) takers.push({ agent, hasNamed: this.#hasNamed(agent, group) });
+    }
+    return takers;
+  }
+
+  /** Agents that could take this task of the group. Not all of them: one more than a task can avoid. */
+  takersFor(group: PendingGroup, task: Task): readonly AgentId[] {
     const { registry, version } = this.#facts.work;
     const takers: AgentId[] = [];
     const before = this.#forTakers.lookups;
     for (const id of registry.able(group.requires, group.swarm, version < versionWith.leaderAvoidsAgents ? undefined : this.#forTakers)) {
       const agent = registry.get(id);
       // `mayAssign` of version 1 counts them all.
-      if (version < versionWith.leaderAvoidsAgents || (agent !== undefined && this.takes(agent, group))) takers.push(id);
+      if (version < versionWith.leaderAvoidsAgents || (agent !== undefined && this.takes(agent, group) && this.suits(agent, group, task)))
+        takers.push(id);
       if (takers.length > maxExcluded) break;
     }
     this.#facts.memory.lookups += before - this.#forTakers.lookups;

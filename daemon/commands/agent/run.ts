@@ -4,6 +4,7 @@ import { basename } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Environment } from '../../../src/core/environment.ts';
 import { isName, namePattern } from '../../../src/core/ids.ts';
+import { commandCapability } from '../../../src/core/instructions.ts';
 import type { Driver } from '../../../src/executor/drivers/driver.ts';
 import { isInstalled, presetDriver } from '../../../src/executor/drivers/preset-driver.ts';
 import type { PresetChoice } from '../../../src/executor/drivers/preset-run.ts';
@@ -13,6 +14,7 @@ import { shellDriver } from '../../../src/executor/drivers/shell.ts';
 import { type Format, formats, resultKinds, type ResultRules } from '../../../src/executor/execution/result.ts';
 import { thisMachine } from '../../../src/executor/process/machine.ts';
 import { SecretValues } from '../../../src/executor/process/secret-values.ts';
+import { maxTags } from '../../../src/state/bounds.ts';
 import { isTag, tagRule } from '../../../src/state/input-rules.ts';
 import { amount } from '../../cli/amounts.ts';
 import { durationFrom, list, pairs, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
@@ -266,6 +268,8 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   // `--race` names tools as capabilities.
   const implied = worktree === undefined || preset === undefined ? modelCapabilitiesOf(flags) : [preset];
   const all = [...new Set([...capabilities, ...implied])];
+  const isCommand = flags.exec !== undefined && flags.stdin !== 'text' && worktree === undefined;
+  if (isCommand && all.length < maxTags) all.push(commandCapability);
   const slots = modelSlotsOf(flags);
   const labels = { ...flags.labels, ...slots.labels };
   const agent = { id, capabilities: all, queues, concurrency, swarms, weight, ttlMs, role, group, account, ...slots, labels };

@@ -24,7 +24,9 @@ import type { ExecutorHost } from '../../../src/executor/execution/host.ts';
 import type { ResultRules } from '../../../src/executor/execution/result.ts';
 import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.ts';
 import { createExecutor, type Executor } from '../../../src/executor/executor.ts';
+import { Git, noGitPlace } from '../../../src/executor/git/git.ts';
 import { RemoteAwayError } from '../../../src/executor/git/known-remote.ts';
+import { announceWorker } from '../../../src/executor/git/source.ts';
 import { keepingAwake } from '../../../src/executor/process/keep-awake.ts';
 import type { SecretValues } from '../../../src/executor/process/secret-values.ts';
 import { removeLeftovers } from '../../../src/executor/process/temporary-files.ts';
@@ -95,6 +97,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   const done = new AbortController();
   setInterval(() => void removeLeftovers(), cleanEveryMs).unref();
   try {
+    if (worktree !== undefined) await announceWorker(new Git(process.cwd(), { ...env, ...noGitPlace }));
     await removeLeftovers();
     const host = { client, rules, maySpawn, stallMs: options.stallMs, env, secrets, stop: anySignal(stop, done.signal), hurry, log };
     if (driver !== undefined || judge !== undefined) await watchdog.prove();

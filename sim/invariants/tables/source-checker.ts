@@ -11,12 +11,11 @@ export class SourceChecker {
   readonly #batch: string;
   readonly #failed = new Set<string>();
   #source: (Pick<TaskSource, 'repository'> & { readonly commit: string | undefined }) | undefined;
-  #phase: 'submitted' | 'settled' | 'paused';
+  #phase: 'running' | 'paused' = 'running';
 
   constructor(batch: string, source: TaskSource | undefined) {
     this.#batch = batch;
     this.#source = source;
-    this.#phase = source?.hadWorkers === true ? 'settled' : 'submitted';
   }
 
   /** Takes a command that was accepted. */
@@ -24,7 +23,7 @@ export class SourceChecker {
     const { source, isPaused, counts } = state.batches.get(this.#batch) ?? {};
     if (command.op === 'BindTask') this.#onBind(command, state);
     if (command.op === 'MoveSource') this.#onMove(command.to);
-    if ((command.op === 'MoveSource' || command.op === 'SteerBatch') && this.#phase === 'paused') this.#phase = 'settled';
+    if ((command.op === 'MoveSource' || command.op === 'SteerBatch') && this.#phase === 'paused') this.#phase = 'running';
     const isNewFailure = command.op === 'ReportBaseFailure' && command.commit === this.#source?.commit && !this.#failed.has(command.task);
     if (isNewFailure && this.#failed.add(command.task).size === 2 && counts?.waiting !== 0) this.#phase = 'paused';
     const [found, expected] = [source, this.#source].map((each) => `${each?.repository} at ${each?.commit}`);
@@ -32,14 +31,10 @@ export class SourceChecker {
     hold(isPaused === (this.#phase === 'paused'), 'red-bases-pause', () => `paused is ${isPaused} after ${this.#failed.size} failures`);
   }
 
-  #onBind({ task, offer, adopt }: CommandOf<'BindTask'>, { registry, tasks }: ClusterState): void {
-    const hasWorker = [...registry.all()].some(({ capabilities }) => repositoryAmong(capabilities) === this.#source?.repository);
-    const isOpen = this.#phase === 'submitted' && !hasWorker;
-    if (this.#source === undefined || (isOpen && adopt)) this.#source = offer;
-    else if (isOpen) return;
+  #onBind({ task, offer }: CommandOf<'BindTask'>, { tasks }: ClusterState): void {
+    this.#source ??= offer;
     const { repository, commit } = this.#source;
     if (repository === offer.repository) this.#source = { repository, commit: commit ?? offer.commit };
-    if (this.#phase === 'submitted') this.#phase = 'settled';
     const bound = repositoryAmong(tasks.get(task)?.requires ?? []);
     hold(bound === repository, 'batches-keep-their-source', () => `${task} is bound to ${bound}, and its batch to ${repository}`);
   }

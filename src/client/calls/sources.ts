@@ -19,7 +19,7 @@ export function sourceCalls(via: Requester) {
       }),
     );
   return {
-    bind: (id: string, body: { readonly fence: number; readonly offer: TaskSource; readonly adopt: boolean }, options: WriteOptions) =>
+    bind: (id: string, body: { readonly fence: number; readonly offer: TaskSource }, options: WriteOptions) =>
       post<SourceBinding>(id, 'source', body, options),
     reportFailure: (id: string, body: { readonly fence: number; readonly commit: string }, options: WriteOptions) =>
       post<unknown>(id, 'base-failure', body, options),

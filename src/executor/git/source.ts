@@ -1,3 +1,4 @@
+import { mkdir } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { familyIdOf, idInFamily } from '../../contract/repository.ts';
 import { maxSourceName, type TaskSource } from '../../core/source.ts';
@@ -6,6 +7,15 @@ import { type Git, withoutCredentials } from './git.ts';
 
 /** The folder of the worktrees' records and locks. A worker makes it at its start. */
 export const recordsFolderIn = (gitFolder: string): string => join(gitFolder, 'quorate');
+
+/**
+ * Shows submitters that the checkout has a worker. A script may submit in the moment in which it starts the worker, so
+ * this comes before the slow parts of the start. Those report any fault.
+ */
+export async function announceWorker(git: Git): Promise<void> {
+  const gitFolder = await git.ask(['rev-parse', '--absolute-git-dir']);
+  if (gitFolder !== undefined) await mkdir(recordsFolderIn(gitFolder), { recursive: true, mode: 0o700 }).catch(() => {});
+}
 
 /** A relative path is relative to the top of the checkout, and would hide the owner of the remote. */
 export const remoteNameOf = (url: string, top: string): string => (/^\.\.?(\/|$)/.test(url) ? resolve(top, url) : withoutCredentials(url));

@@ -2,7 +2,7 @@ import { taskId } from '../../core/ids.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import { isAble } from '../../tasks/gates/agent.ts';
-import { agentReasonOf } from '../../tasks/gates/explain.ts';
+import { agentReasonOf, missingRepositoryOf } from '../../tasks/gates/explain.ts';
 import type { GateReason } from '../../tasks/gates/gate.ts';
 import { restAt } from '../../tasks/resting.ts';
 import { isWaiting, type Task } from '../../tasks/task.ts';
@@ -50,6 +50,7 @@ function obstacleOf(state: ClusterState, task: Task, ts: number): GateReason | u
 }
 
 function hasWorker(state: ClusterState, task: Task, ts: number): boolean {
+  if (missingRepositoryOf(state, task) !== undefined) return false;
   for (const id of state.registry.able(task.requires, task.swarm)) {
     const agent = state.registry.get(id);
     if (agent !== undefined && isAble(state, task, agent) && restAt(state, agent, ts) === undefined) return true;

@@ -1,4 +1,5 @@
 import { claimsType, isSameRepository, repositoryCapability, type TaskSource } from '../../core/source.ts';
+import { versionWith } from '../../core/state-rules.ts';
 import { servesQueue } from '../../tasks/gates/agent.ts';
 import { ownNeedsOf } from '../../tasks/passing.ts';
 import { signatureOf } from '../../tasks/signature.ts';
@@ -14,8 +15,8 @@ import { sourceField } from '../source-fields.ts';
 
 /**
  * A worker that is about to make a task a change offers its repository. Afterwards the task requires the workers of its
- * source, which may be others. A task without a source gets the offer, and so do all rows of its batch. If no worker
- * serves the task's source, the offer replaces that source only with `adopt`.
+ * source, which may be others. A task without a source gets the offer, and so do all rows of its batch. Before
+ * version 10, an offer with `adopt` replaces a source that no worker serves.
  */
 export const bindTask = command({
   op: 'BindTask',
@@ -37,7 +38,7 @@ export const bindTask = command({
     if (wanted === undefined || isSameRepository(wanted, offer)) {
       keep(context, place, { ...wanted, ...offer, commit: wanted?.commit ?? offer.commit, boundIndex });
       bindToHolder(context, task, offer);
-    } else if (isSettled(place) || isServed(context, place.owner, wanted)) {
+    } else if (context.version >= versionWith.changesStayInRepository || isSettled(place) || isServed(context, place.owner, wanted)) {
       keep(context, place, { ...wanted, boundIndex });
       addNeed(context, task, repositoryCapability(wanted));
     } else if (adopt) {

@@ -8,6 +8,7 @@ import { maxHeldNames } from '../limits.ts';
 import type { Queue } from '../queues.ts';
 import { type AgentRest, restAt } from '../resting.ts';
 import { isDisputed, isSuspect, isWaiting, namedAgentOf, type Task } from '../task.ts';
+import { servedSourceOf } from '../worker-kinds.ts';
 import {
   breakersApply,
   holdsManyNames,
@@ -55,6 +56,11 @@ export function queueReasonsOf({ tasks }: GateTables, queue: Queue, ts: number):
 export function agentReasonOf(tables: GateTables, task: Task, ts: number): readonly ClosedGate[] {
   if (!isWaiting(task.state) || task.extras?.race !== undefined) return [];
   if (task.extras?.to !== undefined) return [{ gate: 'agent', ...addresseeReasonOf(tables, task, agentId(task.extras.to), ts) }];
+  const missing = missingRepositoryOf(tables, task);
+  if (missing !== undefined) {
+    const detail = `${noWorkerText(missing)}, or one with --types ${task.type} if this task is no change`;
+    return [{ gate: 'agent', detail, next: 'quorate agent run --help' }];
+  }
   const counts = new Map<string, number>();
   const breakerApplies = tables.registry.broken > 0 && breakersApply(tables, task, ts);
   let able = 0;
@@ -72,6 +78,16 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
   if (able === 0) return [{ gate: 'agent', detail: lackText(tables, task), next: 'quorate agent run --help' }];
   const parts = [...counts].slice(0, 8).map(([why, count]) => `${count} ${why}`);
   return [{ gate: 'agent', detail: `${able} ${able === 1 ? 'agent' : 'agents'} can do it: ${parts.join(', ')}` }];
+}
+
+/** The repository whose stopped workers an unbound change waits for. A busy agent may have named the task's type. */
+export function missingRepositoryOf(tables: GateTables, task: Task): string | undefined {
+  if ((repositoryAmong(task.requires) ?? namedAgentOf(task)) !== undefined) return undefined;
+  const source = servedSourceOf(tables, task);
+  if (source === undefined || hasWorkerUp(tables, source.repository)) return undefined;
+  const { registry } = tables;
+  for (const id of registry.able(task.requires, task.swarm, { lookups: maxLooked })) if (registry.get(id)?.load !== 0) return undefined;
+  return source.repository;
 }
 
 /** Why the one agent that may run the task has not taken it. */
@@ -111,12 +127,17 @@ function hindranceOf(tables: GateTables, task: Task, agent: Agent, ts: number, b
 export const restText = ({ untilTs, reason, account }: AgentRest, ts: number): string =>
   `${account === undefined ? '' : `with account ${account} `}until ${dateAt(untilTs).toISOString().replace(/\.\d+/, '')} (${spanText(untilTs - ts)} more)${quoted(': ', reason)}`;
 
+const hasWorkerUp = ({ registry }: Pick<GateTables, 'registry'>, repository: string): boolean =>
+  registry.able([repositoryCapability({ repository })], undefined).next().done !== true;
+
+const noWorkerText = (repository: string): string =>
+  `no worker of the repository ${repository} is up; start one with --worktree in its checkout`;
+
 function lackText({ registry }: GateTables, { requires, swarm }: Task): string {
   const [away] = registry.query({ all: requires, any: [], none: [], swarm }, undefined);
   if (away !== undefined) return `no agent that can do it is up: ${away.id} is ${away.state}`;
   const repository = repositoryAmong(requires);
-  if (repository !== undefined && registry.able([repositoryCapability({ repository })], undefined).next().done === true)
-    return `no worker of the repository ${repository} is up; start one with --worktree in its checkout`;
+  if (repository !== undefined && !hasWorkerUp({ registry }, repository)) return noWorkerText(repository);
   const needs = [...requires, ...(swarm === undefined ? [] : [`the swarm ${swarm}`])];
   let [closest, looked]: [{ id: string; lacks: readonly string[] } | undefined, number] = [undefined, 0];
   for (const id of registry.able([], undefined)) {

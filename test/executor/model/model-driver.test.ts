@@ -350,18 +350,4 @@ describe('model: a worker @slow', () => {
     expect((await send('{{City}}')).err).to.include('choose another --id');
     expect(await client.tasks.get(`${id}-1`)).to.include({ prompt: 'Rate\n{{Firm name}}' });
   });
-
-  it('leaves a prompt without fields to the coding worker of its checkout', async () => {
-    const repository = 'quorate.repository.r';
-    await client.agents.register({ id, capabilities: [repository, 'quorate.prompts'] });
-    const tasks = [{ id: 'fix' }, { id: 'rate', answerSchema }].map((task) => Object.assign(task, { type: id, prompt: 'Do it' }));
-
-    await json(`${node.base}/v1/tasks`, {
-      ...posting(tasks),
-      headers: { 'content-type': 'application/json', 'quorate-source': `repository=r&name=r&commit=${'a'.repeat(40)}` },
-    });
-
-    expect((await client.tasks.get('fix'))?.requires).to.include(repository);
-    expect((await client.tasks.get('rate'))?.requires).to.not.include(repository);
-  });
 });

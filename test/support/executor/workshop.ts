@@ -35,6 +35,14 @@ export function start(cwd: string, exec: string, ...flags: string[]): WorkerProc
   workers.push(worker);
   return worker;
 }
+
+/** Starts a worker without `--worktree`, outside any repository. */
+export function startPlain(exec: string, ...flags: string[]): WorkerProcess {
+  const worker = new WorkerProcess(node.base, ['--id', 'plain', '--exec', exec, ...flags], { cwd: shop.root, env: shop.env });
+  workers.push(worker);
+  return worker;
+}
+
 export const submit = (id: string, more: Partial<TaskSubmission> = {}) =>
   client.tasks.submit({ id, type: 'fix', payload: 'Raise the price.', ...more });
 export const endOf = (id: string) =>
