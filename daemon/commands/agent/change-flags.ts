@@ -70,7 +70,7 @@ export const withChangeFlags = (command: Command): Command =>
     .option('--protect <glob...>', 'fail the check if such a file is changed, added or removed', glob)
     .option('--vote', 'end each passed change with a vote on its commit; needs four voters, and the scopes read and submit')
     .optionsGroup('The sandbox:')
-    .option('--sandbox', 'let --setup, --check and --exec write only to the worktree, and hide your home and variables from them')
+    .option('--sandbox', 'let --setup, --check and --exec write only to the worktree, and hide your files and variables from them')
     .option('--sandbox-tool', 'like --sandbox, and confine the tool of --preset too; it keeps the network and its sign-in (Linux)')
     .option('--sandbox-read <path...>', 'let them also read these files or folders')
     .option('--sandbox-write <path...>', 'let them also read and write these')

@@ -46,4 +46,4 @@ export async function hasSpelling(folder: string, path: string): Promise<boolean
 }
 
 /** Whether a path is this folder, or lies in it. Both are absolute. */
-export const isBelow = (folder: string, path: string): boolean => `${path}/`.startsWith(`${folder}/`);
+export const isBelow = (folder: string, path: string): boolean => folder === '/' || `${path}/`.startsWith(`${folder}/`);

@@ -3,13 +3,16 @@ import { join, resolve } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
 import { readIfThere } from '../../storage/files.ts';
 import type { Repository } from '../git/repository.ts';
+import { SharedHistory } from './shared-history.ts';
 
 /** The parts of a repository that git needs in a sandbox. Its `config` stays hidden: it may hold a password. */
 export interface GitShare {
   /** The folder that all worktrees of the repository share. */
   readonly folder: string;
-  /** Enough for `git status`, `diff` and `log`. */
+  /** Enough for `git status`, `diff` and `log`. They include the stash, so on Linux only the worker's git gets them. */
   readonly readable: readonly string[];
+  /** The objects that commands get on Linux. */
+  readonly history: SharedHistory;
   /** The lines of a `config` that name the repository's hash function. */
   readonly objectFormat: string;
   /** A file that stands in for `config`, with only the formats of objects and refs. */
@@ -24,7 +27,8 @@ export interface GitShare {
 
 const readableParts = ['HEAD', 'objects', 'refs', 'reftable', 'packed-refs', 'shallow', 'info', 'worktrees'];
 
-export async function gitShareOf({ git, root, recordsFolder }: Repository, env: Environment): Promise<GitShare> {
+export async function gitShareOf(repository: Repository, env: Environment): Promise<GitShare> {
+  const { git, root, recordsFolder } = repository;
   const folder = resolve(root, await git.run(['rev-parse', '--git-common-dir']));
   const setting = (name: string): Promise<string | undefined> => git.ask(['config', '--type=path', '--get', name]);
   const objects = join(folder, 'objects');
@@ -46,6 +50,7 @@ export async function gitShareOf({ git, root, recordsFolder }: Repository, env: 
     objectFormat,
     formatFile,
     readable: [...readableParts.map((name) => join(folder, name)), ...alternates.map((path) => resolve(objects, path))],
+    history: new SharedHistory(repository, folder),
     stores: [objects, largeFiles],
     excludesFile,
     settings: [`core.excludesFile=${excludesFile}`, `lfs.storage=${largeFiles}`],

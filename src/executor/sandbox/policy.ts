@@ -38,9 +38,12 @@ export function bubblewrapOf({ paths, hasNetwork }: SandboxPolicy): string[] {
     return [access === 'write' ? '--bind-try' : '--ro-bind-try', access === 'hidden-file' ? '/dev/null' : from, path];
   };
   return [
-    ...'--unshare-pid --unshare-ipc --die-with-parent --cap-drop ALL --ro-bind / / --dev /dev --proc /proc'.split(' '),
+    ...'--unshare-pid --unshare-ipc --die-with-parent --cap-drop ALL'.split(' '),
     ...(hasNetwork ? [] : ['--unshare-net']),
-    ...rules.flatMap(mountOf),
+    // The root of `bwrap` is an empty tmpfs already.
+    ...rules.filter(({ path, access }) => path === '/' && access !== 'hidden').flatMap(mountOf),
+    ...'--dev /dev --proc /proc'.split(' '),
+    ...rules.filter(({ path }) => path !== '/').flatMap(mountOf),
     // Last, because the mounts above create their folders.
     ...rules.flatMap(({ path, access }) => (access === 'hidden' ? ['--remount-ro', path] : [])),
     '--',

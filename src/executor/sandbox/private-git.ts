@@ -4,10 +4,11 @@ import { isThere, readIfThere } from '../../storage/files.ts';
 import type { Repository } from '../git/repository.ts';
 import { removeFolder } from '../process/untrusted-files.ts';
 import type { GitShare } from './git-share.ts';
+import { sharedRefs } from './shared-history.ts';
 
-// The commands of a worktree get a repository of their own in place of the worktree's git folder. It borrows the user's
-// objects, and has a copy of the user's refs. So they can stage, stash, commit and branch, and none of that reaches
-// the user's repository.
+// The commands of a worktree get a repository of their own in place of the worktree's git folder. It borrows the
+// objects of `SharedHistory`, and has a copy of the user's refs. So they can stage, stash, commit and branch, and none
+// of that reaches the user's repository.
 
 /** The settings that change what a command's git does with files and commits, and that name no program. */
 const harmlessSettings = String.raw`^(user\.(name|email)|init\.defaultbranch|merge\.conflictstyle|diff\.renames)$`;
@@ -17,8 +18,10 @@ const quoted = (value: string): string => `"${value.replaceAll(/["\\]/g, String.
 /** Creates the private repository at `folder` unless it exists, and renews its refs. No command may be running. */
 export async function furnishPrivateGit(folder: string, ownGitFolder: string, repository: Repository, share: GitShare): Promise<void> {
   if (!(await isThere(folder))) await create(folder, ownGitFolder, repository, share);
-  const listing = ['for-each-ref', '--format=%(objectname) %(refname)', 'refs/heads', 'refs/tags', 'refs/remotes', 'refs/notes'];
+  const listing = ['for-each-ref', '--format=%(objectname) %(refname)', ...sharedRefs];
   const { bytes } = await repository.git.printed(listing);
+  // After the listing, so that the copy has the commits of a ref that moves forward meanwhile.
+  await share.history.update(await repository.git.in(ownGitFolder, { GIT_DIR: ownGitFolder }).run(['rev-parse', 'HEAD']));
   const refs = join(folder, 'packed-refs');
   await removeFolder(refs);
   // A list that was cut ends in half a line.

@@ -19,6 +19,7 @@ import { accessAt, bubblewrapOf, letsRead, type PathRule, seatbeltOf } from './p
 import { filtersInUse, furnishPrivateGit } from './private-git.ts';
 import { passwdWith, PrivateHome, projectFiles } from './private-home.ts';
 import { SharedSignIn, type SignInUse } from './shared-sign-in.ts';
+import { systemRules } from './system-folders.ts';
 import { type CodingTool, furnishToolHome, reachOf, type ToolShare } from './tool-home.ts';
 import type { SettingsBounds } from './tool-settings.ts';
 import { findProgram, pathsOfProgram, type Toolchain, type ToolchainBounds, toolchainOf } from './toolchain.ts';
@@ -60,8 +61,11 @@ export interface Confinement extends CommandSandbox {
   forGit(purpose: GitPurpose): Confine;
 }
 
-/** With `looking`, git can also read the commands' private repository, whose settings are theirs. */
-type GitPurpose = 'looking' | 'saving';
+/**
+ * With `looking` and `finding-base`, git obeys settings that commands have written. An error of `looking` reaches the
+ * task, so that git has only the shared history. Of `finding-base`, the worker reads nothing but a commit's id.
+ */
+type GitPurpose = 'looking' | 'finding-base' | 'saving';
 
 type Place = Pick<Worktree, 'folder' | 'home' | 'toolHome' | 'privateGit' | 'passwdFile'>;
 
@@ -131,18 +135,22 @@ export class Sandbox {
     const homes = ['HOME', 'XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME', 'XDG_CACHE_HOME', 'XDG_RUNTIME_DIR'].map(
       (name) => own[name],
     );
-    // `/run` has the sockets of Docker, D-Bus and agents for keys. A read-only mount closes no socket.
-    const usual = ['/home', '/root', '/Users', '/run', '/mnt', '/media'];
+    // No toolchain opens one of these as a whole. `/run` has the sockets of Docker, D-Bus and agents for keys.
+    const usual = ['/home', '/root', '/Users', '/run', '/mnt', '/media', ...(isMac ? ['/Volumes'] : ['/opt', '/srv', '/var'])];
     const hidden = real([...homes, ...usual, repository.root, repository.workFolder]).filter((path) => path !== '/');
     const scratch = real(['/tmp', '/var/tmp', tmpdir(), git.folder, repository.recordsFolder]);
-    this.#bounds = { hidden: [...hidden, ...scratch], writable: real(options.write) };
+    const closed = [...(isMac ? [] : systemRules()), ...rulesOf('hidden', hidden), ...rulesOf('scratch', scratch)];
+    // Most systems have links such as `/bin`, which lead into `/usr`.
+    const isOpen = (path: string): boolean =>
+      letsRead(path, closed) || closed.some((rule) => rule.access === 'link' && isBelow(rule.path, path));
+    this.#bounds = { hidden: [...hidden, ...scratch], writable: real(options.write), isOpen };
     this.#toolchain = toolchainOf(own, this.#bounds);
     const rules = [
-      ...rulesOf('hidden', hidden),
-      ...rulesOf('scratch', scratch),
-      ...rulesOf('read', [...this.#toolchain.paths, ...git.readable, ...real(['/etc/resolv.conf', ...options.read])]),
+      ...closed,
+      ...rulesOf('read', [...this.#toolchain.paths, ...(isMac ? git.readable : []), ...real(['/etc/resolv.conf', ...options.read])]),
       ...rulesOf('write', this.#bounds.writable),
-      ...[...options.read, ...options.write].flatMap(linksOn),
+      ...this.#toolchain.links,
+      ...['/etc/resolv.conf', ...options.read, ...options.write].flatMap(linksOn),
       { path: join(git.folder, 'config'), access: 'read', from: git.formatFile } as const,
     ];
     const exposed = real(options.secrets ?? []).filter((path) => !real(options.read).includes(path) && letsRead(path, rules));
@@ -206,12 +214,14 @@ export class Sandbox {
   async adviceOn(output: string): Promise<string> {
     const { own, repository } = this.#parts;
     const mentioned = (output.match(/(?<![\w.~/])\/[^\s'"`:,;()]+/g) ?? []).filter((path) => !isBelow(repository.workFolder, path));
-    const hidden = real(mentioned).filter((path) => !letsRead(path, this.#shared) && !this.#bounds.hidden.includes(path));
+    const hidden = real(mentioned).filter(
+      (path) => !letsRead(path, this.#shared) && !this.#bounds.hidden.includes(path) && !/^\/($|(dev|proc)\b)/.test(path),
+    );
     const variables = Object.keys(own).filter((name) => /^[A-Z]+_\w+$/.test(name) && !usualVariables.test(name) && output.includes(name));
     const flags = await this.#packageFlags();
     const forPackages = flags === '' ? '' : `; for packages, add ${flags}`;
     const read = [...new Set(hidden)].slice(0, 5).join(' ') || 'PATH';
-    return `the sandbox hides your home folder and your variables; if that is the cause, add --sandbox-read ${read} or --sandbox-env ${variables.join(',') || 'NAME'}${forPackages}`;
+    return `the sandbox hides your files and your variables; if that is the cause, add --sandbox-read ${read} or --sandbox-env ${variables.join(',') || 'NAME'}${forPackages}`;
   }
 
   /** @throws SetupError unless a command starts in the sandbox, and the tool too. */
@@ -262,6 +272,11 @@ export class Sandbox {
     return { env: { ...share.env, ...signIn?.env }, paths: [...programs, ...share.paths, ...(signIn?.paths ?? [])] };
   }
 
+  get #historyRule(): PathRule {
+    const { folder, history } = this.#parts.git;
+    return { path: join(folder, 'objects'), access: 'read', from: history.objects };
+  }
+
   /** The mounts that put files of the worktree's own in place of the user's. */
   async #standInsOf({ folder, home, privateGit, passwdFile }: Place): Promise<PathRule[]> {
     if (isMac) return [];
@@ -270,7 +285,7 @@ export class Sandbox {
     const ownGitFolder = await ownGitFolderOf(repository, folder);
     if (ownGitFolder !== undefined) {
       await furnishPrivateGit(privateGit, ownGitFolder, repository, git);
-      rules.push({ path: ownGitFolder, access: 'write', from: privateGit });
+      rules.push({ path: ownGitFolder, access: 'write', from: privateGit }, this.#historyRule);
     }
     const shownHome = shownHomeOf(home);
     if (shownHome !== home) rules.push({ path: shownHome, access: 'link', from: home });
@@ -319,11 +334,13 @@ export class Sandbox {
     const paths = [
       ...rulesOf('read', [
         folder,
+        ...git.readable,
         git.excludesFile,
         join(repository.recordsFolder, '.empty'),
-        ...(purpose === 'looking' ? [privateGit] : []),
+        ...(purpose === 'saving' ? [] : [privateGit]),
       ]),
       ...rulesOf(purpose === 'saving' ? 'write' : 'read', stores),
+      ...(purpose === 'looking' && !isMac ? [this.#historyRule] : []),
     ];
     return {
       command: this.#wordsOf(paths, false, [program, ...git.settings.flatMap((each) => ['-c', each]), ...args]),
@@ -332,7 +349,9 @@ export class Sandbox {
   }
 
   #wordsOf(own: readonly PathRule[], hasNetwork: boolean, command: readonly string[]): string[] {
-    const policy = { paths: [...this.#shared, ...own], hasNetwork };
+    // A secret may be gone since the worker's start, and a read-only folder takes no new mount point.
+    const shared = this.#shared.filter(({ path, access }) => !access.startsWith('hidden') || existsSync(path));
+    const policy = { paths: [...shared, ...own], hasNetwork };
     return [this.#parts.program, ...(isMac ? seatbeltOf : bubblewrapOf)(policy), ...command];
   }
 }

@@ -2,6 +2,8 @@ import { accessSync, constants, existsSync, readdirSync, readFileSync, realpathS
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
 import { isBelow } from '../git/file-system.ts';
+import { linksOn } from './links.ts';
+import type { PathRule } from './policy.ts';
 import { userSitesOf } from './private-home.ts';
 
 /** The parts of an installation beside its `bin`. Not all of it: `~/.cargo` and `~/.local` also hold credentials. */
@@ -39,13 +41,18 @@ const homesOfToolchains: Readonly<Record<string, string | undefined>> = {
 export interface Toolchain {
   /** Paths within the hidden folders. */
   readonly paths: readonly string[];
+  /** The symbolic links on the way to the programs, such as `/opt/node` for `/opt/node-26`. */
+  readonly links: readonly PathRule[];
   readonly env: Environment;
   /** The user's default versions for asdf and mise, which look for this file in the home. */
   readonly versionsFile: string | undefined;
 }
 
 export interface ToolchainBounds {
+  /** These folders are never shared as a whole. */
   readonly hidden: readonly string[];
+  /** Whether commands can read a path anyway. */
+  isOpen(path: string): boolean;
   /** Commands may write there, so a link in these folders says nothing about the user's programs. */
   readonly writable: readonly string[];
 }
@@ -62,6 +69,10 @@ export function toolchainOf(env: Environment, bounds: ToolchainBounds): Toolchai
   const folders = (env['PATH'] ?? '').split(':').filter((folder) => isAbsolute(folder) && existsSync(folder));
   const isTrusted = (folder: string): boolean =>
     !bounds.writable.some((each) => isBelow(each, folder) || isBelow(each, realpathSync(folder)));
+  const linked = folders
+    .filter(isTrusted)
+    .flatMap(linksIn)
+    .filter((link) => !bounds.isOpen(realpathSync(link)));
   const paths = [
     ...[...homes.map(([, path]) => path), versionsFile ?? [], miseSettings ?? []]
       .flat()
@@ -69,14 +80,15 @@ export function toolchainOf(env: Environment, bounds: ToolchainBounds): Toolchai
     ...userSitesOf(env).map((path) => realpathSync(path)),
     ...folders
       .filter(isTrusted)
-      .flatMap((folder) => [
-        resolve(folder),
-        ...installationOf(folder, bounds),
-        ...installationOf(realpathSync(folder), bounds),
-        ...linkTargetsIn(folder).flatMap((program) => needsOf(program, bounds)),
-      ]),
+      .flatMap((folder) => [resolve(folder), ...installationOf(folder, bounds), ...installationOf(realpathSync(folder), bounds)]),
+    ...linked.flatMap((link) => needsOf(realpathSync(link), bounds)),
   ];
-  return { paths: outermost(paths, bounds), env: { ...Object.fromEntries(homes), MISE_GLOBAL_CONFIG_FILE: miseSettings }, versionsFile };
+  return {
+    paths: outermost(paths, bounds),
+    links: linked.flatMap(linksOn),
+    env: { ...Object.fromEntries(homes), MISE_GLOBAL_CONFIG_FILE: miseSettings },
+    versionsFile,
+  };
 }
 
 /** The paths that one program needs now. A tool that updates itself moves to another file. */
@@ -110,7 +122,9 @@ function installationOf(bin: string, bounds: ToolchainBounds): string[] {
   if (managed !== undefined) return [managed];
   if (!['bin', 'shims'].includes(basename(bin)) || coversHidden(top, bounds)) return [];
   const isRelease = basename(top) !== '.local' && releaseMarks.some((mark) => existsSync(join(top, mark)));
-  return isRelease ? [top] : parts.map((name) => join(top, name));
+  // In a home, `share` has the data of all programs, and among it their tokens.
+  const own = top.startsWith('/opt/') ? [...parts, 'share'] : parts;
+  return isRelease ? [top] : own.map((name) => join(top, name));
 }
 
 function needsOf(program: string, bounds: ToolchainBounds): string[] {
@@ -124,15 +138,16 @@ function needsOf(program: string, bounds: ToolchainBounds): string[] {
 
 function outermost(paths: readonly string[], bounds: ToolchainBounds): string[] {
   const wanted = [...new Set(paths)].filter(
-    (path) => existsSync(path) && !coversHidden(realpathSync(path), bounds) && bounds.hidden.some((folder) => isBelow(folder, path)),
+    (path) => existsSync(path) && !coversHidden(realpathSync(path), bounds) && !bounds.isOpen(path),
   );
   return wanted.filter((path) => !wanted.some((other) => other !== path && isBelow(other, path)));
 }
 
-function linkTargetsIn(folder: string): string[] {
+/** The links to files in a folder. */
+function linksIn(folder: string): string[] {
   try {
     const links = readdirSync(folder, { withFileTypes: true }).flatMap((entry) => (entry.isSymbolicLink() ? join(folder, entry.name) : []));
-    return links.flatMap((link) => (existsSync(link) && statSync(link).isFile() ? realpathSync(link) : []));
+    return links.filter((link) => existsSync(link) && statSync(link).isFile());
   } catch {
     // The user can't run its programs either.
     return [];

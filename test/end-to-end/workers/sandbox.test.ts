@@ -1,4 +1,5 @@
-import { writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { until } from '../../support/polling.ts';
@@ -161,6 +162,40 @@ describe('end to end: --sandbox, with real bubblewrap as an ordinary user', func
       'A .gitkeep A cost A forced D gone D price',
     );
     expect(await host.must('git -C private for-each-ref refs/heads/mine refs/stash')).to.equal('');
+  });
+
+  it('hides stashes, staged files and dropped commits, and shows the history', async () => {
+    const preparation = `git config user.name Test; git config user.email test@example.org; git commit -q --allow-empty -m Old
+      echo hunter2-stashed > stashed; git stash -qu -- stashed
+      echo hunter2-dropped > dropped; git add dropped; git commit -qm Dropped; git reset -q --hard HEAD^
+      echo hunter2-staged > staged; git add staged; git rm -qf staged`;
+    const script = `git log --format=%s; git fsck --no-dangling 2>&1
+      { git cat-file --batch-all-objects --batch; git -C "$QUORATE_CHECKOUT" stash show -pu; } 2>&1 | grep -a 'hunter[2]-' || true`;
+
+    const { result, error } = await taskIn('stash', preparation, script, '--check "git show HEAD:price"');
+
+    expect(error).to.equal(undefined);
+    expect(result.summary).to.equal('Begin\nOld');
+  });
+
+  it("hides files and sockets outside the system's folders, and the private ones in /etc", async () => {
+    const folders = ['/srv', '/opt', '/var/lib', '/etc'].map((top) => mkdtempSync(join(top, 'quorate-test-')));
+    const servers = folders.map((folder) => createServer().listen({ path: join(folder, 'socket'), writableAll: true }));
+    try {
+      for (const folder of folders) {
+        chmodSync(folder, 0o755);
+        writeFileSync(join(folder, '.env'), 'hunter2\n');
+      }
+      const script = `for each in ${folders.join(' ')}; do cat $each/.env; test -S $each/socket && echo socket; done; echo done`;
+
+      const { result } = await taskIn('folders', 'true', script);
+
+      expect((await host.must('sh folders/tool.sh')).match(/hunter2|socket/g)).to.have.length(8);
+      expect(result.summary).to.equal('done');
+    } finally {
+      for (const server of servers) server.close();
+      for (const folder of folders) rmSync(folder, { recursive: true });
+    }
   });
 
   it("has the user's Python packages, names hidden settings, and shows shared ones in the private home", async () => {
