@@ -74,7 +74,7 @@ export function LandingProgress({ id }: { readonly id: string }) {
               {ownBranch !== undefined && !isUnconfirmed && (
                 <>
                   <p class="quiet">To take them, run this on {onto} in the worker's checkout:</p>
-                  <Command text={`git merge --ff-only ${quoted(ownBranch)}`} />
+                  <Command text={`git merge --ff-only ${quoted(`refs/heads/${ownBranch}`)}`} />
                 </>
               )}
             </>

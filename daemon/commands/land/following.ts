@@ -106,5 +106,5 @@ export function printLanding(landing: ShownLanding, { printer }: Session, phase:
     return printer.line(`${count} were merged earlier; no worker has looked yet whether ${ownBranch ?? onto} still has them`);
   printer.line(`${count} landed on ${ownBranch ?? onto}`);
   if (ownBranch !== undefined)
-    printer.line(`To take them, run this on ${onto} in the worker's checkout:\ngit merge --ff-only ${quoted(ownBranch)}`);
+    printer.line(`To take them, run this on ${onto} in the worker's checkout:\ngit merge --ff-only ${quoted(`refs/heads/${ownBranch}`)}`);
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
 import { localNetworkHint } from '../../client/link/local-network.ts';
@@ -29,8 +30,9 @@ export class ForgeBusyError extends Error {
 interface ForgePage {
   readonly json: unknown;
   readonly etag: string | null;
-  /** The query of the next page. */
-  readonly next: string | undefined;
+  readonly hasNext: boolean;
+  /** The number of items on all pages, if the forge tells it. */
+  readonly total: number | undefined;
 }
 
 export interface ForgeAccess {
@@ -47,6 +49,12 @@ interface ForgeAnswer {
   readonly headers: Headers;
   readonly text: string;
 }
+
+/** The next version has no `merge_commit_sha` in a pull request. Gitea ignores the header. */
+const githubApiVersion = '2022-11-28';
+
+/** Gitea's default limit for a page. That of GitHub is higher. */
+const fullPage = 50;
 
 const redirects: ReadonlySet<number> = new Set([301, 302, 307, 308]);
 const [maxRedirects, maxAnswerBytes, maxFileEndBytes] = [5, 64 * 2 ** 20, 256 * 1024];
@@ -85,10 +93,17 @@ export class ForgeHttp {
   /** The items of all pages, or up to the first page for which `isEnough` holds. */
   async list<T>(path: string, query: string, page: z.ZodType<T[]>, isEnough?: (items: readonly T[]) => boolean): Promise<T[]> {
     const items: T[] = [];
-    for (let search: string | undefined = `?${query}`; search !== undefined;) {
-      const { json, next } = await this.#ask('GET', `${path}${search}`);
-      items.push(...page.parse(json));
-      search = next === search || isEnough?.(items) === true ? undefined : next;
+    let before: readonly T[] = [];
+    for (let number = 1; ; number++) {
+      const { json, hasNext, total = 0 } = await this.#ask('GET', `${path}?${query}${number === 1 ? '' : `&page=${number}`}`);
+      const found = page.parse(json);
+      // Some lists of Gitea have no pages, and answer each request with all items.
+      if (found.length === 0 || isDeepStrictEqual(found, before)) break;
+      items.push(...found);
+      before = found;
+      // Other lists of Gitea name no next page. Nor need a 304 do so for a full page, which stays as the list grows.
+      const mayGoOn = hasNext || items.length < total || found.length >= fullPage;
+      if (!mayGoOn || isEnough?.(items) === true) break;
     }
     return items;
   }
@@ -119,13 +134,12 @@ export class ForgeHttp {
     const isLimited = status === 429 || (status === 403 && /rate limit/i.test(text));
     const restMs = restMsIn(headers, this.dateMs) ?? (isLimited ? unnamedLimitMs : undefined);
     this.#restsUntilMs = Date.now() + (restMs ?? 0);
-    // Only the query of the link counts, so the token goes to no other host.
-    const next = /<[^>?]*(\?[^>]*)>; *rel="next"/.exec(headers.get('link') ?? '')?.[1];
-    // A full page stays the same when the list grows.
-    if (status === 304 && known !== undefined) return { ...known, next: next ?? known.next };
+    const hasNext = /; *rel="next"/.test(headers.get('link') ?? '');
+    const total = Number(headers.get('x-total-count')) || undefined;
+    if (status === 304 && known !== undefined) return { ...known, hasNext: hasNext || known.hasNext };
     if (status >= 400 && restMs !== undefined) throw this.#limited();
     if (status >= 300) throw this.#failure(`${method} ${this.#url}${path}`, status, text);
-    const page = { json: jsonIn(text), etag: headers.get('etag'), next };
+    const page = { json: jsonIn(text), etag: headers.get('etag'), hasNext, total };
     if (this.#pages.size >= maxKeptPages) this.#pages.clear();
     if (method === 'GET' && page.etag !== null) this.#pages.set(path, page);
     return page;
@@ -175,6 +189,7 @@ export class ForgeHttp {
       accept: 'application/json',
       'content-type': 'application/json',
       'user-agent': 'quorate',
+      'x-github-api-version': githubApiVersion,
       ...(etag && { 'if-none-match': etag }),
     };
     return this.#send(url, { method, headers, ...(body !== undefined && { body }), signal: AbortSignal.timeout(timeoutMs) });

@@ -37,8 +37,14 @@ const remarkSchema = z.object({
   path: maybeText,
   diff_hunk: maybeText,
   comments_count: z.int().optional(),
+  pull_request_review_id: z.int().nullish(),
+  // Only Gitea has these two. It leaves the state of a dismissed review as it was.
+  dismissed: z.boolean().optional(),
+  resolver: z.object({}).nullish(),
 });
 type Remark = z.infer<typeof remarkSchema> & { readonly kind: string };
+
+const isInForce = ({ state, dismissed }: Remark): boolean => state !== 'PENDING' && state !== 'DISMISSED' && dismissed !== true;
 
 /** Times have whole seconds, so a pull request that has just changed may change again under the same time. */
 const settledMs = 2000;
@@ -119,12 +125,14 @@ export class Forge {
   async #remarksOn(number: number): Promise<Remark[]> {
     const list = async (kind: string, path: string): Promise<Remark[]> =>
       (await this.#http.list(path, this.#pageSize, z.array(remarkSchema))).map((remark) => ({ ...remark, kind }));
-    const reviews = (await list('review', `/pulls/${number}/reviews`)).filter(({ state }) => state !== 'PENDING' && state !== 'DISMISSED');
+    const all = await list('review', `/pulls/${number}/reviews`);
+    const reviews = all.filter(isInForce);
+    const voided = new Set<unknown>(all.filter((review) => !isInForce(review)).map(({ id }) => id));
     const ofLines =
       this.#kind === 'github' ? ['comments'] : reviews.flatMap(({ id, comments_count: count }) => (count ? `reviews/${id}/comments` : []));
     const remarks = [...(await list('comment', `/issues/${number}/comments`)), ...reviews.filter(({ state }) => state !== 'APPROVED')];
     for (const path of ofLines) remarks.push(...(await list('line', `/pulls/${number}/${path}`)));
-    return remarks;
+    return remarks.filter(({ pull_request_review_id: review, resolver }) => !voided.has(review) && !resolver);
   }
 
   /** After a transfer, GitHub's URL of the repository has only its id. */

@@ -138,11 +138,13 @@ export class PullRequests implements LandingWay {
     if (next.is === 'undone') throw new UnfitChangeError(undoneText(this.#onto, next.commit));
     if (next.is === 'there' && head === undefined)
       return await link.report(item, { state: 'merged', detail: `already in ${this.#onto}`, landedAs: next.commit });
-    const isPushed = await change.whileApproved(async () => {
-      if (next.is === 'new') await repository.target?.push(next.commit, branchRef(branch)).catch(unlessRefused(`the branch ${branch}`));
-      return true;
-    });
-    if (isPushed !== true) return;
+    const push = await change.whileApproved(() => this.#push(next, branch));
+    if (push === 'locked')
+      return await link.report(item, {
+        state: 'queued',
+        detail: `${known?.html_url ?? branch} is in the forge's merge queue; its revision is pushed if it leaves the queue without a merge`,
+      });
+    if (push === undefined) return;
     const pushed = { branch, of: change.id, head: next.commit, base: await repository.git.ask(['merge-base', next.commit, tip]) };
     // With the branch on record, a successor looks for the pull request before it opens one.
     if (known === undefined) await link.report(item, { state: 'queued', pullRequest: pushed });
@@ -152,6 +154,17 @@ export class PullRequests implements LandingWay {
       known ??
       (await this.#forge.open({ head: branch, base: this.#onto, title, body: await body() }).catch(unlessRefused('its pull request')));
     return await link.report(item, { state: 'open', detail: url, pullRequest: { ...pushed, number, url } });
+  }
+
+  /** GitHub locks the branch of a pull request while that waits in its merge queue. */
+  async #push(next: Extract<LandingCandidate, { commit: string }>, branch: string): Promise<'done' | 'locked'> {
+    try {
+      if (next.is === 'new') await this.#repository.target?.push(next.commit, branchRef(branch));
+      return 'done';
+    } catch (error) {
+      if (error instanceof GitError && /^remote:.*(merge queue|queued for merging)/m.test(error.message)) return 'locked';
+      return unlessRefused(`the branch ${branch}`)(error);
+    }
   }
 
   async #nextCommit(
@@ -229,7 +242,8 @@ export class PullRequests implements LandingWay {
     const merged = { ...item, change: { ...item.change, commit } };
     const landedAs = commitSchema.safeParse(sha).data;
     if (commit === item.change.commit && !(await this.#isInTarget(item, url, landedAs))) return;
-    return await this.#link.report(merged, { state: 'merged', detail: url, landedAs });
+    const detail = commit === item.change.commit ? url : `${url}, without the revision ${item.task}`;
+    return await this.#link.report(merged, { state: 'merged', detail, landedAs });
   }
 
   /** The forge remembers a merge also after a reset of the target. A later landing then opens another pull request. */

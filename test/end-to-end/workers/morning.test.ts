@@ -109,7 +109,7 @@ describe('end to end: the morning after a batch of changes', function () {
     await tab.page.keyboard.type('Try again.');
     await press('Control+Enter', /approved.*approved.*night-3\.rev-/s);
     await tab.button('Land approved').click();
-    await tab.sees('1 of 2 landed', 'git merge --ff-only quorate/landed/main', '2 changes to review');
+    await tab.sees('1 of 2 landed', 'git merge --ff-only refs/heads/quorate/landed/main', '2 changes to review');
     await waitingIs(/^review night-2\.rev-\w+,review night-3\.rev-\w+$/);
     await tab.check('landing', 'phone', 'light');
     await press('n', '−=======');

@@ -61,6 +61,7 @@ export class GitHubMock {
     const url = new URL(`http://${request.headers.host}${request.url}`);
     const body = JSON.parse((await text(request)) || 'null');
     const { operationId: operation, responses } = this.#operationOf(request.method ?? '', url, body);
+    if (request.headers['x-github-api-version'] !== '2022-11-28') throw new Error('the version of the API is not named');
     const send = (status: number, headers: Record<string, string>, json?: string) => {
       this.calls.push({ operation, status, atMs: Date.now() });
       response.writeHead(status, headers).end(json);

@@ -208,7 +208,7 @@ describe('landing @slow', () => {
     expect((await line(`task diff ${revision} --whole`)).out).to.contain('approved');
     const head = shop.commit(shop.first, { person: '' });
     await line(`task review ${revision} --approve`);
-    expect((await land()).out).to.contain('git merge --ff-only quorate/landed/main');
+    expect((await land()).out).to.contain('git merge --ff-only refs/heads/quorate/landed/main');
     expect([shop.git(shop.first, 'rev-parse', 'HEAD'), shop.git(shop.first, 'status', '--porcelain')]).to.deep.equal([head, '']);
     shop.git(shop.first, 'merge', '--ff-only', 'quorate/landed/main');
     expect(readFileSync(join(shop.first, 'price.txt'), 'utf8')).to.equal('1\n2\n3\n');

@@ -84,6 +84,37 @@ describe('pull requests at a real Gitea @slow', () => {
     expect([(await forge.openPulls()).length, http.url, log.length]).to.deep.equal([1, `${url}/api/v1/repos/owner/after`, 1]);
   });
 
+  it('have their reviews and statuses read from all pages, without dismissed reviews', async () => {
+    const { must, url, tokens } = gitea;
+    const repo = '/repos/owner/pages';
+    await must('owner', 'POST', '/user/repos', { name: 'pages', auto_init: true, default_branch: 'main' });
+    await must('owner', 'PUT', `${repo}/collaborators/writer`, { permission: 'write' });
+    await must('owner', 'POST', `${repo}/contents/a`, { new_branch: 'work', content: btoa('a') });
+    const forge = new Forge('gitea', new ForgeHttp(`${url}/api/v1${repo}`, { token: tokens['owner'] ?? '', env: {}, log() {} }), () => {});
+    const { head } = await forge.open({ head: 'work', base: 'main', title: 'Work', body: '' });
+    const review = (event: string, word: string) =>
+      must('writer', 'POST', `${repo}/pulls/1/reviews`, {
+        event,
+        body: `${word} review`,
+        comments: [{ path: 'a', new_position: 1, body: `${word} line` }],
+      });
+    const { id } = await review('REQUEST_CHANGES', 'dismissed');
+    await must('owner', 'POST', `${repo}/pulls/1/reviews/${id}/dismissals`, { message: '' });
+    for (const word of ['first', 'second']) {
+      await review('COMMENT', word);
+      await must('writer', 'POST', `${repo}/issues/1/comments`, { body: `${word} comment` });
+      await must('owner', 'POST', `${repo}/statuses/${head.sha}`, { state: 'failure', context: word });
+    }
+
+    const comments = await forge.commentsOn(await forge.pull(1));
+    const [failures] = await forge.failuresOf(head.sha);
+
+    expect(comments.map(({ text }) => text.split('\n')[1])).to.have.members(
+      ['comment', 'review', 'line'].flatMap((kind) => [`first ${kind}`, `second ${kind}`]),
+    );
+    expect(failures?.text.match(/first|second/g)).to.have.members(['first', 'second']);
+  });
+
   it("lead into a protected main, with revisions for a writer's comment and a failed status", async () => {
     const [{ must, ask, url, tokens }, repo] = [gitea, '/repos/owner/shop'];
     await must('owner', 'POST', '/user/repos', { name: 'shop' });
@@ -229,6 +260,52 @@ describe("pull requests at a mock that follows GitHub's description @slow", () =
     expect((await line('land night-2 --onto main --pull-request --wait')).err).to.contain('no longer has it');
     await line('land night-2 --onto main --pull-request');
     expect(await pullOf('night-2')).to.include({ number: 2 });
+  });
+
+  it('waits while the merge queue locks its branch, and ends as merged', async () => {
+    const started = worker('secret-token', '--forge', 'github', '--forge-url', api);
+    const pulls: Record<string, unknown>[] = [];
+    const comments: object[] = [];
+    github.handlers = {
+      'pulls/create'({ body: { head: ref } }) {
+        const head = { ref, sha: shop.git(shop.remote, 'rev-parse', ref) };
+        pulls.push({ number: 1, state: 'open', html_url: 'https://github.example/acme/shop/pull/1', head, base: { ref: 'main' } });
+        return pulls[0];
+      },
+      'pulls/list': () => pulls.filter(({ state }) => state === 'open'),
+      'pulls/get': () => pulls[0],
+      'issues/list-comments': () => comments,
+    };
+    await approvedNight(1);
+    await line(land);
+    const { head } = await pullOf('night-1');
+    const refusal =
+      'echo "error: GH006: Protected branch update failed for $1."; echo "- A pull request for this branch has been added to a merge queue."';
+    writeFileSync(join(shop.remote, 'hooks', 'update'), `#!/bin/sh\ncase $1 in *night-1-raise*) ${refusal}; exit 1; esac\n`, {
+      mode: 0o755,
+    });
+
+    comments.push({ id: 1, user: { login: 'acme' }, body: 'Round it.' });
+    await started.says("is in the forge's merge queue");
+    shop.git(shop.remote, 'update-ref', 'refs/heads/main', head);
+    Object.assign(pulls[0] ?? {}, { state: 'closed', merged_at: '2020-01-02T00:00:00Z' });
+
+    expect((await line(`${land} --wait`)).out).to.match(/night-1 +merged [^]*1 of 1 landed/);
+    expect(started.log).to.contain('without the revision night-1.rev-').and.not.contain('night-1: failed');
+  });
+
+  it('ignores the line comments of a dismissed review', async () => {
+    const forge = new Forge('github', new ForgeHttp(api, { token: 'secret', env: {}, log() {} }), () => {});
+    const user = { login: 'acme' };
+    const states = ['DISMISSED', 'COMMENTED'];
+    github.handlers = {
+      'pulls/list-reviews': () => states.map((state, id) => ({ id, user, state })),
+      'pulls/list-review-comments': () => states.map((body, id) => ({ id, user, body, pull_request_review_id: id })),
+    };
+
+    const comments = await forge.commentsOn(await forge.pull(1));
+
+    expect([comments.map(({ text }) => text), github.flaws]).to.deep.equal([['acme comments:\nCOMMENTED'], []]);
   });
 
   describe('with jobs of GitHub Actions', () => {
