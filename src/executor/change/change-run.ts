@@ -9,6 +9,7 @@ import { plainTextOf } from '../../contract/prompt.ts';
 import type { Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
 import { changedPaths, type Diff, diffOf, someOf } from '../git/diff.ts';
+import { keepIgnored, type KeptFiles, keptFolderOf, keptIn } from '../git/kept-files.ts';
 import { baseAfterTurn } from '../git/moved-base.ts';
 import { branchOf, branchRef, saveRef } from '../git/refs.ts';
 import { makePlainFolder } from '../process/untrusted-files.ts';
@@ -20,7 +21,7 @@ import { reasonOf } from './flag-command.ts';
 import { handIn } from './hand-in.ts';
 import { checkFeedback, commitMessage, earlierWorkText, wholeSummary } from './messages.ts';
 import type { ChangeParts } from './options.ts';
-import { revisionOf } from './origin.ts';
+import { requirePushed, revisionOf } from './origin.ts';
 import { type ChangeProgress, ProgressKeeper } from './progress.ts';
 import { resolutionOf } from './resolution.ts';
 import { stepOf } from './run-step.ts';
@@ -131,8 +132,17 @@ export class ChangeRun {
     // A command that was killed may still exit with 0.
     this.#execution.ended.throwIfAborted();
     const summary = shortenedText(wholeSummary(earlier, plainTextOf(answer ?? '').trim()), maxSummaryLength);
-    const findBase = async (): Promise<string> =>
-      await baseAfterTurn(repository, worktree, this.#base, await snapshots.files.tree(), workspace.sandbox?.forGit('looking'));
+    const findBase = async (): Promise<string> => {
+      const base = await baseAfterTurn(
+        repository,
+        worktree,
+        this.#base,
+        await snapshots.files.tree(),
+        workspace.sandbox?.forGit('finding-base'),
+      );
+      if (base !== this.#base) await requirePushed(this.#execution.task, repository, base, 'all');
+      return base;
+    };
     await this.#keeper.becomeChecking(
       summary,
       commitMessage(this.#execution.task, summary, repository.secrets),
@@ -206,13 +216,27 @@ export class ChangeRun {
       (options.vote || this.#revision?.landing?.vote === true) && change.files > 0 ? await openVote(this.#execution, change) : undefined;
     await this.#handIn({ ...change, vote, answer }, patch, verdict);
     const { base, commit, files, added, removed } = change;
-    const leftOut = await this.#opened.snapshots.files.leftOut();
-    if (leftOut.length > 0) note(`git ignores these new files, so the commit lacks them: ${someOf(leftOut)}`);
+    const kept = await this.#keepIgnored(verdict);
+    if (kept !== undefined)
+      note(`git ignores these files, so the commit lacks them, and they are kept in ${kept.folder}: ${someOf(kept.files)}`);
     for (const caveat of this.#parts.caveats) this.#execution.context.output(`quorate: warning: ${caveat}\n`);
     note(files === 0 ? `no file has changed, so ${branch} is the base` : `${branch} has the change`);
     await this.#keepSession();
-    await worktree.remove().catch((error: unknown) => note(`the worktree stays: ${messageOf(error)}`));
-    return { summary, branch, base, commit, files, added, removed, vote };
+    if (kept?.folder !== worktree.folder)
+      await worktree.remove().catch((error: unknown) => note(`the worktree stays: ${messageOf(error)}`));
+    return { summary, branch, base, commit, files, added, removed, vote, kept };
+  }
+
+  /** If a file can't be moved, the whole worktree stays. */
+  async #keepIgnored({ fence }: Verdict): Promise<KeptFiles | undefined> {
+    const { origin, worktree, snapshots } = this.#opened;
+    const folder = keptFolderOf(this.#parts.repository, origin.worktree, fence);
+    try {
+      return await keepIgnored(worktree.folder, await snapshots.files.ignoredWork(), folder);
+    } catch (error) {
+      this.#execution.note(`not all ignored files have moved to ${folder}: ${messageOf(error)}`);
+      return keptIn(worktree.folder, await snapshots.files.leftOut());
+    }
   }
 
   /** Saves the work of a run that has not succeeded. It may be the task's last, so it shows its diff. */

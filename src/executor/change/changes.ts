@@ -13,7 +13,7 @@ import { WorkspaceOpener } from './change-workspace.ts';
 import { withEarlyEnd } from './early-end.ts';
 import { changeEnv } from './flag-command.ts';
 import type { ChangeParts } from './options.ts';
-import { type Origin, originOf, originSchema, revisionOf } from './origin.ts';
+import { buildsOnChanges, type Origin, originOf, originSchema, requirePushed, revisionOf } from './origin.ts';
 import { withPort } from './ports.ts';
 import { progressSchema } from './progress.ts';
 import { errorOfAttempt, stepOf } from './run-step.ts';
@@ -63,8 +63,10 @@ async function savedOriginOf(execution: Execution, repository: Repository): Prom
 }
 
 async function workFrom(origin: Origin, parts: ChangeParts, execution: Execution): Promise<unknown> {
+  const { task } = execution;
   const opener = new WorkspaceOpener(parts, execution, origin);
   try {
+    await requirePushed(task, parts.repository, origin.commit, buildsOnChanges(task) ? 'of-people' : 'all');
     return await new ChangeRun(parts, execution, await opener.open()).carryOut();
   } catch (error) {
     throw errorOfAttempt(execution, error);

@@ -5,6 +5,7 @@ import type { Environment } from '../../core/environment.ts';
 import { isBelow } from '../git/file-system.ts';
 import type { Repository } from '../git/repository.ts';
 import { runBounded } from '../process/bounded-run.ts';
+import { SetupError } from '../setup-error.ts';
 import type { ChangeParts } from './options.ts';
 
 // A fresh checkout still inherits the worker's variables. If they lead into the user's checkout, a check may run the
@@ -22,23 +23,35 @@ for package in importlib.metadata.distributions():
 
 const ownEnvironment =
   "give each worktree its own: --setup 'python3 -m venv .venv && .venv/bin/pip install -e .' --check '.venv/bin/python -m pytest'";
+/** A check that names a virtual environment, or a program that makes one. */
+const choosesEnvironment = /venv|\b(uv|tox|nox|hatch)\b/;
 const searchPaths = ['PYTHONPATH', 'NODE_PATH', 'RUBYLIB', 'PERL5LIB', 'CLASSPATH', 'GOWORK', 'BUNDLE_GEMFILE'];
 
-/** The ways in which setup and check may reach other code than that of the commit which they judge. */
+type Parts = Pick<ChangeParts, 'options' | 'repository'>;
+
+/** A sandbox hides the checkout anyway. @throws SetupError if a check would run the checkout's code. */
+export async function refuseCheckoutsCode({ options: { check, sandbox }, repository }: Parts, env: Environment): Promise<void> {
+  if (check === undefined || sandbox !== undefined) return;
+  const { root } = repository;
+  const effect = `points into the checkout ${root}, so the check would test that code in place of a change`;
+  for (const name of searchPaths) {
+    // pnpm names its packages in `NODE_PATH` for each program that it starts.
+    const paths = env[name]?.split(delimiter).filter((path) => !path.includes('/node_modules'));
+    if (await leadsInto(root, paths ?? [])) throw new SetupError(`$${name} ${effect}`, 'unset it, or make its paths relative');
+  }
+  if (!choosesEnvironment.test(check) && (await leadsInto(root, await pythonProjects(repository, env))))
+    throw new SetupError(`the Python environment has an editable install that ${effect}`, `deactivate it, and ${ownEnvironment}`);
+}
+
+/** The ways in which setup and check may reach other packages or programs than those of the commit which they judge. */
 export async function environmentWarnings(
-  { options: { setup = '', check }, repository }: Pick<ChangeParts, 'options' | 'repository'>,
+  { options: { setup = '', check }, repository: { root } }: Parts,
   env: Environment,
 ): Promise<string[]> {
   if (check === undefined) return [];
-  const { root } = repository;
-  const effect = `points into the checkout ${root}, so the check may test that code in place of a change`;
   const warnings: string[] = [];
-  for (const name of searchPaths)
-    if (await leadsInto(root, env[name]?.split(delimiter) ?? [])) warnings.push(`$${name} ${effect}; unset it, or make its paths relative`);
   if (await leadsInto(root, env['PATH']?.split(delimiter).filter((path) => existsSync(path)) ?? []))
     warnings.push(`$PATH leads into the checkout ${root}, as after npx, so the check may use programs that a change has removed or edited`);
-  if (await leadsInto(root, await pythonProjects(repository, env)))
-    warnings.push(`the Python environment has an editable install that ${effect}; deactivate it, and ${ownEnvironment}`);
   if (/\bpip3? install\b[^;&|]* (-e|--editable|["']?\.)/.test(setup) && !/venv|virtualenv|--target|--prefix/.test(setup))
     warnings.push(`--setup installs each change into one Python environment, so a check may test another change; ${ownEnvironment}`);
   if (/\bln\b[^;&|]*node_modules/.test(setup))

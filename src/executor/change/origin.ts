@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { FatalTaskError, type WorkerTask } from '../../client/index.ts';
 import { baseSchema, commitSchema, plainSlugOf, type Revision, revisionSchema, slugOf, slugSchema } from '../../contract/change.ts';
 import { inAnyCase } from '../../contract/prompt.ts';
+import { taskArgument } from '../../core/ids.ts';
 import { isThere } from '../../storage/files.ts';
 import type { Execution } from '../execution/execution.ts';
 import { unavailable } from '../execution/unavailable.ts';
@@ -49,7 +50,7 @@ export function revisionOf({ payload }: WorkerTask): Revision | undefined {
  */
 export async function originOf({ task, context }: Execution, repository: Repository, sourceCommit: string): Promise<Origin> {
   const revision = revisionOf(task);
-  if (revision !== undefined) return await originOfRevision(revision, repository, context.fence);
+  if (revision !== undefined) return await originOfRevision(task, revision, repository, context.fence);
   const names = baseNamesOf(task);
   const worktree = await freeSlugFor(task, repository);
   if (names.length === 0) {
@@ -61,30 +62,52 @@ export async function originOf({ task, context }: Execution, repository: Reposit
   }
   const commits: string[] = [];
   for (const name of names) {
-    const commit = await repository.find(name, worktree);
+    const commit = await repository.findNamed(name, worktree);
     if (commit === undefined) throw new FatalTaskError(`the base ${name} is unknown in ${repository.name}, also after a fetch`);
     commits.push(commit);
   }
   const { commit, conflicts } = await mergeCommits(repository, commits, `Merge the predecessors of ${task.id}`);
   const origin = { commit, worktree, sourceCommit: (await repository.resolve(sourceCommit)) ?? (await repository.head()).commit };
   if (commits.includes(commit)) return origin;
+  await requirePushed(task, repository, commit, 'of-people');
   // The step will name the merge, so every worker that may go on needs it.
   await repository.publish(commit, saveRef(worktree, context.fence));
   return { ...origin, conflicts };
 }
 
-async function originOfRevision(revision: Revision, repository: Repository, fence: number): Promise<Origin> {
+async function originOfRevision(task: WorkerTask, revision: Revision, repository: Repository, fence: number): Promise<Origin> {
   const { base, worktree, newBase } = revision;
   if (newBase === undefined) return { commit: base, worktree };
   // The clone of a worker is seldom pulled, so its own branch may be old.
-  const commit = (await repository.remoteTip(newBase.replace(/^origin\//, ''))) ?? (await repository.find(newBase, worktree));
+  const commit = (await repository.remoteTip(newBase.replace(/^origin\//, ''))) ?? (await repository.findNamed(newBase, worktree));
   if (commit === undefined) throw new FatalTaskError(`the base ${newBase} is unknown in ${repository.name}, also after a fetch`);
   if ((await repository.find(revision.commit, worktree)) === undefined) throw new Error(lacksCommit(repository, revision.commit));
+  await requirePushed(task, repository, commit, 'all');
   const { commit: replayed, conflicts } = await replayChange(repository, revision, commit);
   // The step will name that commit, so every worker that may go on needs it.
   await repository.publish(replayed, saveRef(worktree, fence));
   return { commit, worktree, replayed, conflicts };
 }
+
+/** Time after which a worker looks again whether the remote has a base. */
+const unpushedRetryMs = 10_000;
+
+/**
+ * A push of a change would bring along all commits below it, and only their author may publish those.
+ *
+ * @throws WorkerUnavailableError if the remote of `--push` lacks some.
+ */
+export async function requirePushed(task: WorkerTask, repository: Repository, base: string, whose: 'all' | 'of-people'): Promise<void> {
+  const [newest] = await repository.unpushed(base, whose);
+  if (newest === undefined) return;
+  const next = `push it, or check out a pushed commit and run \`quorate task retry ${taskArgument(task.id)} --from base\``;
+  const why = `the commit ${newest.slice(0, 12)} is not pushed, and --push would publish it with the change of ${task.id}; ${next}`;
+  throw unavailable(task, why, { retryAfterMs: unpushedRetryMs });
+}
+
+/** Whether the base is the work of earlier tasks, whose branches may have been pruned from the remote. */
+export const buildsOnChanges = (task: WorkerTask): boolean =>
+  revisionOf(task) !== undefined || ((fieldsSchema.parse(task.payload).base ?? '') === '' && commitsOf(task.after).length > 0);
 
 function commitsOf(after: WorkerTask['after']): string[] {
   const unread = after.find(({ omitted }) => omitted);

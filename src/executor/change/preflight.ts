@@ -11,7 +11,7 @@ import type { Repository } from '../git/repository.ts';
 import { sweep } from '../git/sweep.ts';
 import { openSandbox } from '../sandbox/sandbox.ts';
 import { SetupError } from '../setup-error.ts';
-import { environmentWarnings } from './environment-warnings.ts';
+import { environmentWarnings, refuseCheckoutsCode } from './environment-warnings.ts';
 import { briefReasonOf, changeEnv, reasonOf } from './flag-command.ts';
 import type { ChangeOptions, ChangeParts } from './options.ts';
 import { withPort } from './ports.ts';
@@ -37,6 +37,7 @@ export async function prepareChanges(
   const { env, log } = host;
   const [start, repository] = [await realpath(folder), await openRepository(folder, options, ownEnv, host.secrets)];
   const subfolder = await subfolderOf(repository, start, options.dir);
+  await refuseCheckoutsCode({ options, repository }, env);
   const sandbox = options.sandbox && (await openSandbox(options.sandbox, repository, env, driver.tool));
   const forge = options.forge && (await openForge(options.forge, repository, ownEnv, log));
   const parts = {
@@ -91,7 +92,7 @@ async function* warningsOf({ options, repository, subfolder, driver, sandbox }: 
   for (const glob of options.protect)
     if ((await git.run(['ls-files', '--', ...pathspecsOf([glob])])) === '') yield `--protect ${glob} matches no file in ${root}`;
   if (signing.is === 'impossible')
-    yield `commit.gpgsign is set, but this worker can't sign, so its commits are unsigned; unlock the key and start it again. ${signing.why}`;
+    yield `commit.gpgsign is set, but this worker can't sign, so finished changes wait until you unlock the key. ${signing.why}`;
 }
 
 async function tryHead(parts: ChangeParts, host: ExecutorHost): Promise<void> {

@@ -1,10 +1,12 @@
 import { once } from 'node:events';
 import { messageOf } from '../../client/answers.ts';
+import { FatalTaskError } from '../../client/index.ts';
 import type { AfterJson } from '../../client/worker/step-context.ts';
 import { isDiskFull } from '../../core/errors.ts';
 import { type Execution, reportable } from '../execution/execution.ts';
 import { unavailable } from '../execution/unavailable.ts';
 import { GitError } from '../git/git.ts';
+import { AmbiguousNameError } from '../git/refs.ts';
 import { RemoteDownError } from '../git/remote.ts';
 import { SigningError } from '../git/repository.ts';
 
@@ -29,6 +31,7 @@ const noRoom = /No space left on device|Disk quota exceeded|Out of diskspace/;
 /** Gives the task back without an attempt if the remote or the disk is at fault, or if git was killed. */
 export function errorOfAttempt({ task, host }: Execution, error: unknown): unknown {
   const isMachines = error instanceof GitError ? typeof error.exit === 'string' || noRoom.test(error.message) : isDiskFull(error);
+  if (error instanceof AmbiguousNameError) return new FatalTaskError(error.message);
   const isExcused = isMachines || error instanceof RemoteDownError || error instanceof SigningError;
   return reportable(isExcused ? unavailable(task, messageOf(error)) : error, host);
 }

@@ -1,5 +1,6 @@
 import { type Git, GitError } from './git.ts';
 import { hasLargeFiles, lacksLargeFile } from './large-files.ts';
+import { refuseIfAmbiguous } from './refs.ts';
 
 /** The remote doesn't answer, or doesn't let this machine in. No task is at fault. */
 export class RemoteDownError extends Error {}
@@ -30,9 +31,10 @@ export class Remote {
     return new Map([...listed.matchAll(/^(\w+)\t(.+)$/gm)].map(([, id = '', ref = '']) => [ref, id]));
   }
 
-  /** The object of a branch or tag, whose name may begin with the remote's. */
+  /** The object of a branch or tag, whose name may begin with the remote's. @throws AmbiguousNameError */
   named(name: string, refs: ReadonlyMap<string, string>): string | undefined {
     const branch = name.startsWith(`${this.#name}/`) ? name.slice(this.#name.length + 1) : name;
+    refuseIfAmbiguous(name, refs, [`refs/tags/${name}`, `refs/heads/${branch}`]);
     return refs.get(name) ?? refs.get(`refs/tags/${name}`) ?? refs.get(`refs/heads/${branch}`);
   }
 

@@ -7,7 +7,7 @@ import { withFolderLock } from '../process/folder-lock.ts';
 import type { SecretValues } from '../process/secret-values.ts';
 import type { Git } from './git.ts';
 import { oneAtATime } from './one-at-a-time.ts';
-import { branchOf, branchRef, saveRef } from './refs.ts';
+import { branchOf, branchRef, refuseIfAmbiguous, saveRef } from './refs.ts';
 import { type Remote, RemoteDownError } from './remote.ts';
 import { recordsFolderIn } from './source.ts';
 
@@ -138,6 +138,39 @@ export class Repository {
     }
   }
 
+  /** Like `find`, for a name that a person has written, such as `main~2`. @throws AmbiguousNameError */
+  async findNamed(name: string, slug: string): Promise<string | undefined> {
+    const short = name.replace(/[~^].*|@\{.*/, '');
+    const candidates = ['refs', 'refs/tags', 'refs/heads', 'refs/remotes'].map((folder) => `${folder}/${short}`);
+    const refs = new Map<string, string>();
+    for (const ref of candidates) {
+      const commit = await this.resolve(ref);
+      if (commit !== undefined) refs.set(ref, commit);
+    }
+    refuseIfAmbiguous(short, refs, candidates);
+    return await this.find(name, slug);
+  }
+
+  /**
+   * The commits up to this one that the remote of `--push` lacks, the newest first. With `whose` set to `of-people`,
+   * the commits that Quorate has made are left out. @throws RemoteDownError
+   */
+  async unpushed(commit: string, whose: 'all' | 'of-people'): Promise<string[]> {
+    const { git, target } = this;
+    if (target === undefined) return [];
+    const tips = [...(await target.refs(['refs/heads/*', 'refs/tags/*', saveRef('*', '*')])).values()];
+    const filter = whose === 'all' ? [] : ['-E', '--invert-grep', '--grep=^(Quorate-(Task|Change): |Merge the predecessors of )'];
+    const list = (): Promise<string[]> =>
+      git.lines(
+        ['rev-list', '--ignore-missing', '--max-count=1000', ...filter, commit, '--stdin'],
+        tips.map((tip) => `^${tip}\n`).join(''),
+      );
+    if ((await list()).length === 0) return [];
+    // The remote may have them below commits that this clone lacks.
+    await this.exclusively(() => target.fetch(tips));
+    return await list();
+  }
+
   /** Whether a worktree with this name has left refs here or at the remote. @throws RemoteDownError */
   async hasRefsOf(slug: string): Promise<boolean> {
     const patterns = [saveRef(slug, '*'), branchRef(branchOf(this.branchPrefix, slug, '*'))];
@@ -162,7 +195,7 @@ export class Repository {
 
   /** Returns a signed copy of a commit if the user signs commits, and else the commit itself. @throws SigningError */
   async signed(commit: string): Promise<string> {
-    if (this.signing.is !== 'on') return commit;
+    if (this.signing.is === 'off') return commit;
     const { header, parents, message } = await this.read(commit);
     if (/^gpgsig/m.test(header)) return commit;
     const flags = parents.flatMap((each) => ['-p', each]);

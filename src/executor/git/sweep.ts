@@ -2,13 +2,14 @@ import { readdir, stat } from 'node:fs/promises';
 import { messageOf } from '../../client/answers.ts';
 import { dayMs } from '../../state/bounds.ts';
 import { isThere } from '../../storage/files.ts';
+import { removeKeptBefore } from './kept-files.ts';
 import type { Repository } from './repository.ts';
 import { isScratch, Worktree } from './worktree.ts';
 
 /** Time after its last run for which a worktree stays. Its record then stays for a revision, as long as the history. */
 const [folderMs, recordMs] = [7 * dayMs, 30 * dayMs];
 
-/** Removes the worktrees of tasks that have not succeeded and not come back, abandoned checkouts, and old records. */
+/** Removes the worktrees of failed tasks that have not come back, abandoned checkouts, old records and kept files. */
 export async function sweep(repository: Repository, nowMs: number, log: (text: string) => void): Promise<void> {
   for (const slug of await readdir(repository.recordsFolder).catch((): string[] => [])) {
     const worktree = new Worktree(repository, slug, { task: '', fence: 0 });
@@ -16,6 +17,7 @@ export async function sweep(repository: Repository, nowMs: number, log: (text: s
       log(`the old worktree ${worktree.folder} stays: ${messageOf(error)}`),
     );
   }
+  await removeKeptBefore(repository, nowMs - recordMs).catch((error: unknown) => log(`old ignored files stay: ${messageOf(error)}`));
 }
 
 async function removeIfOld(worktree: Worktree, nowMs: number): Promise<void> {

@@ -6,6 +6,7 @@ import { isPlainFolder, readUntrusted, removeFolder } from '../process/untrusted
 import { editsBetween, type FileEdits, isAbsent, isPlainFile, objectIdOf, type TreeEntry, treeWith } from './edits.ts';
 import { hasSpelling } from './file-system.ts';
 import type { Confine, Git } from './git.ts';
+import { filesWrittenAfter } from './kept-files.ts';
 import { ownGitFolderOf } from './own-git-folder.ts';
 import { isPlaceholder } from './placeholders.ts';
 import { readablePath, unquoted } from './quoted-path.ts';
@@ -127,6 +128,13 @@ export class WorktreeFiles {
   async leftOut(): Promise<string[]> {
     const known = new Set(this.#baseline.ignored);
     return (await this.#ignored()).filter((path) => !known.has(path));
+  }
+
+  /** The ignored files that were written since the setup, but no caches. It follows `tree` or `restore`. */
+  async ignoredWork(): Promise<string[]> {
+    const listed = await this.#git.lines(['ls-files', '--others', '--ignored', '--exclude-standard', '--directory']);
+    const written = await Array.fromAsync(filesWrittenAfter(this.#baseline.atMs, this.#options.folder, listed.map(readablePath)));
+    return [...new Set(written)];
   }
 
   /** Fills the index with the files that git doesn't ignore, and with the ignored ones that the tool tracks. */

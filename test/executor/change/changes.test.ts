@@ -46,7 +46,7 @@ describe('agent run --worktree @slow', function () {
 
   it('makes a branch and a patch of all kinds of edits, and leaves the checkout as it is', async () => {
     writeFileSync(join(shop.first, 'price.txt'), 'mine\n');
-    for (const setting of ['diff.noprefix', 'commit.gpgsign', 'push.followTags']) shop.git(shop.first, 'config', setting, 'true');
+    for (const setting of ['diff.noprefix', 'push.followTags']) shop.git(shop.first, 'config', setting, 'true');
     for (const hook of ['pre-push', 'post-checkout']) writeFileSync(join(shop.first, '.git/hooks', hook), 'exit 1', { mode: 0o755 });
     const index = readFileSync(join(shop.first, '.git/index'));
     const edits = String.raw`echo 2 > price.txt; chmod +x price.txt; git mv test tests; printf '\0\377' > 'ä b.bin'; printf '\344\r\n' > ./-x; echo Raised.`;
@@ -71,7 +71,7 @@ describe('agent run --worktree @slow', function () {
     ]);
     expect(readdirSync(`${shop.first}.work`)).to.deep.equal([]);
     expect(shop.git(shop.first, 'worktree', 'list')).to.not.contain('.work');
-    expect(worker.log).to.contain('has changes that are not committed').and.contain("can't sign").and.contain('add --dir test');
+    expect(worker.log).to.contain('has changes that are not committed').and.contain('add --dir test');
   });
 
   it('hands the end of a failed check to the command, keeps its steps, and adds up its usage', async () => {

@@ -110,7 +110,7 @@ describe('agent run --worktree: a verdict is about the commit @slow', () => {
     expect(await resultOf('t')).to.include({ files: 1 });
   });
 
-  it('warns of a Python environment that imports the checkout', async () => {
+  it('refuses a Python environment that imports the checkout', async () => {
     const environment = join(shop.root, 'environment');
     shop.commit(shop.first, { 'src/shop.py': '' });
     execFileSync('python3', ['-m', 'venv', '--without-pip', environment]);
@@ -120,10 +120,33 @@ describe('agent run --worktree: a verdict is about the commit @slow', () => {
     shop.env.PATH = `${environment}/bin:${shop.env.PATH}`;
 
     const active = start(shop.first, 'true', '--check', 'true');
-    await Promise.all([plain, active].map(idOf));
+    await Promise.all([idOf(plain), active.exited]);
 
-    expect(active.log).to.match(/editable install that points into the checkout.*python3 -m venv/);
+    expect(active.log)
+      .to.match(/editable install that points into the checkout.*python3 -m venv/s)
+      .and.not.contain('registered');
     expect(plain.log).to.not.match(/warning: (?!this cluster asks for no token)/);
+  });
+
+  it('refuses to start if a search path leads into the checkout', async () => {
+    Object.assign(shop.env, { PYTHONPATH: shop.first });
+    const worker = start(shop.first, 'true', '--check', 'true');
+
+    await worker.exited;
+
+    expect(worker.log).to.contain('$PYTHONPATH points into the checkout').and.not.contain('registered');
+  });
+
+  it("makes no unsigned commit if the user signs commits, and git can't sign", async () => {
+    const settings = { 'commit.gpgsign': 'yes', 'gpg.format': 'ssh', 'user.signingkey': join(shop.root, 'missing') };
+    for (const setting of Object.entries(settings)) shop.git(shop.first, 'config', ...setting);
+    const worker = start(shop.first, 'echo 2 > price.txt');
+
+    await submit('t');
+
+    await worker.says("the commit can't be signed");
+    expect(worker.log).to.contain("this worker can't sign");
+    expect(shop.refs(shop.first, 'refs/heads/quorate')).to.deep.equal([]);
   });
 
   it('signs the commit if the user signs commits', async () => {
