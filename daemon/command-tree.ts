@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { Command, Help, type HelpConfiguration, Option } from 'commander';
-import { wholeNumber } from './cli/arguments.ts';
+import { encodingNamed, wholeNumber } from './cli/arguments.ts';
 import { readAsTyped } from './cli/flag-reading.ts';
 import { failIfMissing } from './cli/missing-cells.ts';
 import type { Context } from './cli/context.ts';
@@ -16,8 +16,9 @@ export type Groups = Readonly<Record<string, Readonly<Record<string, () => Promi
  * Builds the tree of commands: only the branch that the arguments name, or all of it. Parsing runs the chosen command.
  * Errors are thrown, never printed here.
  */
-export async function programOf(groups: Groups, context: Context, args: readonly string[]): Promise<Command> {
-  const program = new Command('quorate')
+export async function programOf(groups: Groups, given: Context, args: readonly string[]): Promise<Command> {
+  const context: Context = { ...given, encoding: () => program.opts<{ readonly encoding?: string }>().encoding };
+  const program: Command = new Command('quorate')
     .description('Distributed consensus for swarms of agents: daemon and client in one executable.')
     .exitOverride()
     .configureOutput({
@@ -51,6 +52,7 @@ export async function programOf(groups: Groups, context: Context, args: readonly
     .option('--consistency <level>', 'consistency of reads: linearizable, leader or local (env QUORATE_CONSISTENCY, default linearizable)')
     .option('--max-age <duration>', "read the node's own state if it is at most this old, otherwise linearizably")
     .option('--cell <n>', 'in a cluster with cells: ask this one alone, for example for its status or members', wholeNumber(0, 1023))
+    .option('--encoding <label>', 'encoding of input files without a byte-order mark, such as windows-1252 (default UTF-8)', encodingNamed)
     .hook('postAction', () => failIfMissing(context))
     .hook('preAction', (_program, command) => {
       const { consistency, maxAge } = program.opts();

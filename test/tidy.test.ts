@@ -94,6 +94,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   pino: ['daemon'],
   'smol-toml': ['daemon'],
   yaml: ['daemon'],
+  '@exodus/bytes': ['src/core'],
   'csv-parse': ['src/table'],
   'csv-stringify': ['src/table'],
   '@zip.js/': ['src/table'],

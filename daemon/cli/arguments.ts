@@ -94,6 +94,15 @@ export function somePairs(text: string): Record<string, string> {
   return pairs(text);
 }
 
+/** For commander: the standard name of an encoding, by any of its labels. */
+export function encodingNamed(label: string): string {
+  try {
+    return new TextDecoder(label).encoding;
+  } catch {
+    throw new InvalidArgumentError('Expected an encoding such as windows-1252, windows-1250, shift_jis, gbk or utf-16le.');
+  }
+}
+
 /** Adds hidden aliases for former names of flags. */
 export function formerly(command: Command, names: Readonly<Record<string, string>>): Command {
   for (const [former, name] of Object.entries(names)) {

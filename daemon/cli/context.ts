@@ -33,6 +33,8 @@ export interface Context {
   readonly drained: () => Promise<void>;
   /** Writes to stderr as given. */
   readonly err: (text: string) => void;
+  /** The encoding that `--encoding` names for the user's files and stdin. */
+  readonly encoding: () => string | undefined;
   /** Reads stdin to its end. @throws CliError as soon as it passes the limit. */
   readonly readStdin: (maxBytes: number) => Promise<Buffer | string>;
   /** The bytes of stdin, however many. */
@@ -59,6 +61,7 @@ export const bareContext = (parts: Pick<Context, 'out' | 'err'> & Partial<Contex
   stdoutIsTerminal: false,
   stderrIsTerminal: false,
   isRedirected: false,
+  encoding: () => undefined,
   readStdin: () => Promise.resolve(''),
   async *stdinPieces() {
     yield Buffer.from((await parts.readStdin?.(Infinity)) ?? '');

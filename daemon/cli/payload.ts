@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { parseJson } from '../../src/core/parse-json.ts';
+import { encodingOf } from '../../src/core/text-encoding.ts';
 import { messageOf, usageError } from './errors.ts';
 import { noteTo } from './output.ts';
 import { jsonAt } from './json-items.ts';
@@ -7,24 +8,35 @@ import { exactTextIn, maxValueBytes, type Reader, readSettings, textIn, type Use
 
 // Values in arguments: the argument itself, `@file`, or `-` for stdin.
 
+const namesFile = (argument: string): boolean => argument === '-' || argument.startsWith('@');
+
 async function fileOf(argument: string, reader: Reader): Promise<UserFile> {
-  if (argument !== '-' && !argument.startsWith('@')) return { name: 'the argument', bytes: Buffer.from(argument) };
+  if (!namesFile(argument)) return { name: 'the argument', bytes: Buffer.from(argument) };
   const next = 'name a file that exists; use - and stdin for a text that starts with @';
   return await userFile(argument === '@-' ? './-' : argument.replace(/^@/, ''), maxValueBytes, reader, next);
 }
 
-/** Reads a text in any encoding. */
-export const textOf = async (argument: string, reader: Reader): Promise<string> => textIn(await fileOf(argument, reader), reader);
+export const textOf = async (argument: string, reader: Reader): Promise<string> =>
+  namesFile(argument) ? textIn(await fileOf(argument, reader), reader) : argument;
+
+/** Reads a value that is signed or secret. @throws CliError if the user asks for its conversion. */
+async function exactFileOf(argument: string, reader: Reader): Promise<UserFile> {
+  if (namesFile(argument) && (reader.encoding() ?? 'utf-8') !== 'utf-8')
+    throw usageError('secrets and the payloads of votes are never converted', 'save the file as UTF-8, and leave out --encoding');
+  return await fileOf(argument, reader);
+}
 
 /** Reads a text that must keep its bytes. */
-export const exactTextOf = async (argument: string, reader: Reader): Promise<string> => exactTextIn(await fileOf(argument, reader));
+export const exactTextOf = async (argument: string, reader: Reader): Promise<string> => exactTextIn(await exactFileOf(argument, reader));
 
-export const bytesOf = async (argument: string, reader: Reader): Promise<Uint8Array> => (await fileOf(argument, reader)).bytes;
+export const bytesOf = async (argument: string, reader: Reader): Promise<Uint8Array> => (await exactFileOf(argument, reader)).bytes;
 
 /** Reads the value of a key. UTF-8 keeps its bytes, so that the same file comes back. */
 export async function keyValueOf(argument: string, reader: Reader): Promise<string> {
+  if (!namesFile(argument)) return argument;
   const file = await fileOf(argument, reader);
-  const text = isUtf8(file.bytes) ? exactTextIn(file) : textIn(file, reader);
+  const isKept = encodingOf(file.bytes, reader.encoding()) === 'utf-8' && isUtf8(file.bytes);
+  const text = isKept ? exactTextIn(file) : textIn(file, reader);
   if (text.startsWith('\uFEFF')) noteTo(reader, `${file.name} begins with a byte-order mark, which stays in the value`);
   return text;
 }

@@ -159,6 +159,7 @@ const context: Context = {
   out: writeOut,
   outBytes: writeOut,
   err: (text) => void process.stderr.write(text),
+  encoding: () => undefined,
   readStdin: (maxBytes) => Promise.race([stopped, readAll(maxBytes)]),
   stdinPieces: () => addAbortSignal(interrupt.signal, process.stdin),
   drained: async () => {

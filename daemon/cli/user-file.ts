@@ -4,11 +4,9 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 import { boundedLines } from '../../src/client/bounded-lines.ts';
 import { maxSettingsBytes, settingsBytes } from '../../src/client/contexts/settings-file.ts';
-import { decoded, encodingOf } from '../../src/client/encoding.ts';
-import { guessRemark, isWestern, unknownEncodingText, wideEncodingOf } from '../../src/core/text-encoding.ts';
+import { decoded, EncodingError, encodingOf } from '../../src/core/text-encoding.ts';
 import type { Context } from './context.ts';
 import { CliError, messageOf, usageError } from './errors.ts';
-import { noteTo } from './output.ts';
 
 // Reads every file that a user hands over, and stdin (docs/reference/input.md).
 
@@ -19,7 +17,7 @@ export const maxValueBytes = 4 * mebibyte;
 /** Limit of a list of tasks or a history, which is held in memory several times over. */
 export const maxListBytes = Math.min(256, Math.floor(getHeapStatistics().heap_size_limit / 8 / mebibyte)) * mebibyte;
 
-export type Reader = Pick<Context, 'readStdin' | 'err'>;
+export type Reader = Pick<Context, 'readStdin' | 'err' | 'encoding'>;
 
 /** The bytes of a file, and its name for messages. */
 export interface UserFile {
@@ -72,35 +70,32 @@ export async function userFile(path: string, maxBytes: number, reader: Reader, n
 /** The path in an argument that always names a file. It may have `@` in front, as a value's file has. */
 export const pathIn = (argument: string): string => (existsSync(argument) ? argument : argument.replace(/^@/, ''));
 
-/** The refusal of a file for its encoding, which it names if it can. */
-export function notUtf8({ name, bytes }: UserFile): CliError {
-  const encoding = encodingOf(bytes);
-  if (encoding !== 'Windows-1252' || isWestern(decoded(bytes, encoding) ?? ''))
-    return usageError(`${name} is not text in UTF-8, but seems to be ${encoding}`, 'save it as UTF-8');
-  const isBinary = bytes.subarray(0, 4096).some((byte) => byte < 0x09);
-  if (isBinary) return usageError(`${name} is not text in UTF-8`, 'encode it first if it is binary data, or export it as text');
-  return usageError(unknownEncodingText(name), 'save it as UTF-8');
+/** Decodes a file, also by `--encoding`. @throws CliError that names the line of bytes which are no text. */
+export function textIn({ name, bytes }: UserFile, { encoding }: Pick<Reader, 'encoding'>): string {
+  try {
+    return decoded(bytes, encoding());
+  } catch (error) {
+    throw error instanceof EncodingError ? usageError(`${name} ${error.message}`, error.next) : error;
+  }
 }
 
-/** Decodes a file, and notes on stderr if its encoding is a guess. @throws CliError if that is unknown. */
-export function textIn(file: UserFile, reader: Pick<Reader, 'err'>): string {
-  const encoding = encodingOf(file.bytes);
-  const text = decoded(file.bytes, encoding);
-  if (text === undefined) throw notUtf8(file);
-  if (encoding !== 'Windows-1252') return text;
-  if (!isWestern(text)) throw notUtf8(file);
-  noteTo(reader, guessRemark(file.name, text));
-  return text;
+/** The same for a file to which `--encoding` doesn't apply, because other programs read it too. */
+export function markedTextIn({ name, bytes }: UserFile): string {
+  try {
+    return decoded(bytes);
+  } catch (error) {
+    throw error instanceof EncodingError ? usageError(`${name} ${error.message}`, 'save it as UTF-8') : error;
+  }
 }
 
 /** The text with exactly these bytes, for what is signed or secret. @throws CliError unless they are UTF-8. */
-export function exactTextIn(file: UserFile): string {
-  if (!isUtf8(file.bytes)) throw notUtf8(file);
-  return file.bytes.toString();
+export function exactTextIn({ name, bytes }: UserFile): string {
+  if (isUtf8(bytes)) return bytes.toString();
+  throw usageError(`${name} is not text in UTF-8, and is never converted`, 'save it as UTF-8, or encode it first if it is binary data');
 }
 
 /** Ends all lines with LF. `cat` leaves the byte-order marks of the files that it joins at the starts of lines. */
-const withPlainLines = (text: string): string => text.replaceAll(/\r*\n\uFEFF|\r\n?/g, '\n');
+export const withPlainLines = (text: string): string => text.replaceAll(/\r*\n\uFEFF|\r\n?/g, '\n');
 
 /** Reads a file that is parsed by lines, or stdin for `-`. @throws CliError */
 export async function readDocument(
@@ -112,33 +107,26 @@ export async function readDocument(
   return { name: file.name, text: withPlainLines(textIn(file, reader)) };
 }
 
-/** Takes any code page for Windows-1252, because a comment in another one must not keep a node from starting. */
-function settingsIn(file: UserFile): string {
-  const text = decoded(file.bytes, encodingOf(file.bytes));
-  if (text === undefined) throw notUtf8(file);
-  return withPlainLines(text);
-}
-
 /** Reads settings, a key or a certificate. @throws the system's error, for which the caller knows the next step. */
 export const settingsFile = async (path: string): Promise<UserFile> => ({ name: path, bytes: await bytesAt(path, maxSettingsBytes) });
 
 /** The same as text. */
-export const readSettings = async (path: string): Promise<string> => settingsIn(await settingsFile(path));
+export const readSettings = async (path: string): Promise<string> => withPlainLines(markedTextIn(await settingsFile(path)));
 
 export function readSettingsSync(path: string): string {
   const bytes = settingsBytes(path);
   if (bytes === undefined) throw tooLarge(path, maxSettingsBytes);
-  return settingsIn({ name: path, bytes });
+  return withPlainLines(markedTextIn({ name: path, bytes }));
 }
 
-/** The lines of a file of any size, in UTF-8 or UTF-16. */
+/** The lines of a file of any size, in UTF-8 or with a byte-order mark. */
 export async function* linesOf(file: FileHandle, name: string): AsyncGenerator<string> {
   yield* linesIn(textsOf(file.createReadStream({ autoClose: false })), name, maxListBytes);
 }
 
 async function* textsOf(pieces: AsyncIterable<Buffer>): AsyncGenerator<string> {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
-  for await (const piece of pieces) yield (decoder ??= new TextDecoder(wideEncodingOf(piece))).decode(piece, { stream: true });
+  for await (const piece of pieces) yield (decoder ??= new TextDecoder(encodingOf(piece))).decode(piece, { stream: true });
 }
 
 /** The lines of a text that comes in pieces. @throws CliError if one is too long. */

@@ -1,6 +1,4 @@
-import { decoded } from '../../src/client/encoding.ts';
-import { wideEncodingOf } from '../../src/core/text-encoding.ts';
-import { settingsFile } from './user-file.ts';
+import { markedTextIn, settingsFile } from './user-file.ts';
 import { messageOf, usageError } from './errors.ts';
 
 const minSecretBytes = 16;
@@ -8,11 +6,10 @@ const minSecretBytes = 16;
 /** Text is the key itself, unless it has the form of Standard Webhooks: `whsec_`, and the key in base64. */
 export async function readWebhookSecret(path: string, setting: string): Promise<Buffer> {
   const next = `write one: echo "whsec_$(openssl rand -base64 32)" > ${path}`;
-  const { bytes } = await settingsFile(path).catch((error: unknown) => {
+  const file = await settingsFile(path).catch((error: unknown) => {
     throw usageError(`${setting} can't be read: ${messageOf(error)}`, next);
   });
-  // No code page is guessed, because the bytes of the text are the key.
-  const text = decoded(bytes, wideEncodingOf(bytes) ?? 'UTF-8') ?? '';
+  const text = markedTextIn(file);
   const key = text.startsWith('whsec_') ? Buffer.from(text.slice('whsec_'.length), 'base64') : Buffer.from(text.trim());
   if (key.length < minSecretBytes) throw usageError(`the secret in ${path} has ${key.length} bytes; it needs ${minSecretBytes}`, next);
   return key;

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import contextlib
 import json
 import os
@@ -16,7 +17,7 @@ _UNUSABLE = (OSError, ValueError, LookupError, TypeError, AttributeError)
 
 
 def _read_file(path: str, name: str) -> str:
-    """Reads a file in UTF-8 or UTF-16. Tokens and PEM are ASCII, so no code page matters."""
+    """Reads a file in UTF-8, or with a byte-order mark."""
     try:
         with open(path, "rb") as file:
             data = file.read(_MAX_FILE_BYTES + 1)
@@ -25,7 +26,13 @@ def _read_file(path: str, name: str) -> str:
         raise
     if len(data) > _MAX_FILE_BYTES:
         raise ValueError(f"the file {name} is larger than the limit of {_MAX_FILE_BYTES >> 20} MiB")
-    return re.sub("\r\n?", "\n", data.decode(json.detect_encoding(data), "replace"))
+    try:
+        text = data.decode("utf-16" if data[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8-sig")
+    except UnicodeDecodeError as error:
+        # The error itself has all bytes of the file, which may be a token.
+        line = data.count(b"\n", 0, error.start) + 1
+        raise ValueError(f"the file {name} has invalid bytes in line {line}; save it as UTF-8") from None
+    return re.sub("\r\n?", "\n", text)
 
 
 def _setting(variable: str, path: str | None) -> str | None:

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
-import { decoded, encodingOf } from '../../src/client/encoding.ts';
+import { decoded, EncodingError } from '../../src/core/text-encoding.ts';
 import { type ExportedTask, exportedTask } from '../../src/contract/exported-task.ts';
 import { fieldsCapability, promptsCapability } from '../../src/core/instructions.ts';
 import { stepsCapability } from '../../src/core/steps.ts';
@@ -56,15 +56,11 @@ function lostInstructionOf({ requires = [], prompt, answerSchema }: ExportedTask
 }
 
 function textOf(path: string | URL): string {
-  let bytes: Buffer;
   try {
-    bytes = readFileSync(path);
+    return decoded(readFileSync(path));
   } catch (error) {
-    throw new TaskFileError(path, `can't be read: ${wordsOf(error)}`);
+    throw new TaskFileError(path, error instanceof EncodingError ? error.message : `can't be read: ${wordsOf(error)}`);
   }
-  const text = decoded(bytes, encodingOf(bytes));
-  if (text === undefined) throw new TaskFileError(path, 'is neither UTF-8 nor UTF-16');
-  return text;
 }
 
 /** One value of JSON, a list, or one in each line. */

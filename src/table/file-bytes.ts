@@ -1,4 +1,4 @@
-import { wideEncodingOf } from '../core/text-encoding.ts';
+import { encodingOf } from '../core/text-encoding.ts';
 import { ListError } from './list-error.ts';
 
 /** A user's file, on disk or in a browser. It can be read several times, and never changes. */
@@ -18,24 +18,24 @@ const otherFiles: readonly (readonly [beginning: RegExp, kind: string])[] = [
   [/^%PDF-/, 'a PDF document'],
 ];
 
-export const notText = (name: string): ListError =>
-  new ListError(`${name} is not text: it has zero bytes`, 'save the list as CSV in UTF-8');
-
 /**
  * Tells the kind of a file from its first bytes, whatever its name. Office keeps old and encrypted workbooks in a
  * compound file.
  *
  * @throws ListError for any other kind.
  */
-export function containerOf(name: string, bytes: Uint8Array): 'text' | 'zip' | 'compound' {
+export function containerOf(name: string, bytes: Uint8Array, encoding: string | undefined): 'text' | 'zip' | 'compound' {
   const beginning = String.fromCodePoint(...bytes.subarray(0, 64));
   if (/^PK\p{Cc}{2}(?<![\t\r\n])/u.test(beginning)) return 'zip';
   if (/^\xd0\xcf.\xe0/.test(beginning)) return 'compound';
   const [, kind] = otherFiles.find(([pattern]) => pattern.test(beginning)) ?? [];
   if (kind !== undefined) throw new ListError(`${name} is ${kind}`, 'save the list as CSV or xlsx, and name that file');
-  if (wideEncodingOf(bytes) === 'UTF-32') throw new ListError(`${name} is not text in UTF-8, but seems to be UTF-32`, 'save it as UTF-8');
-  if (wideEncodingOf(bytes) !== undefined || !bytes.includes(0)) return 'text';
-  throw /\.xls[xm]$/i.test(name) ? damagedWorkbook(name, "it doesn't begin like one") : notText(name);
+  if (encodingOf(bytes, encoding).startsWith('utf-16') || !bytes.includes(0)) return 'text';
+  if (/\.xls[xm]$/i.test(name)) throw damagedWorkbook(name, "it doesn't begin like one");
+  throw new ListError(
+    `${name} is not text: it has zero bytes`,
+    'save the list as CSV in UTF-8, or name its encoding, such as --encoding utf-16le',
+  );
 }
 
 export const damagedWorkbook = (name: string, why: string): ListError =>

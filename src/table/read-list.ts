@@ -22,14 +22,14 @@ export async function readList(
   rowsOfText: (text: ListFile) => ListRows,
 ): Promise<PayloadList> {
   const { name } = file;
-  const container = containerOf(name, await file.read(0, filePieceBytes));
+  const container = containerOf(name, await file.read(0, filePieceBytes), flags.encoding);
   if (container === 'compound') throw await compoundFileError(file);
   if (container === 'zip') {
     const { workbookRows } = await import('./workbook-rows.ts');
     return await checked(name, await workbookRows(file, flags, note), note);
   }
   if (flags.sheet !== undefined) throw new ListError(`${name} is text, so it has no sheets`, 'leave out --sheet');
-  const text = await decodedFile(file, note);
+  const text = await decodedFile(file, flags.encoding);
   if (!isFilled(text.head)) throw new ListError(`${name} is empty: it has no rows`);
   return await checked(name, rowsOfText(text), note);
 }

@@ -13,6 +13,10 @@ export interface LayoutFlags {
   readonly delimiter?: string | undefined;
   readonly sheet?: string | undefined;
   readonly headerLine?: number | undefined;
+  /** The standard name of the encoding of a text without a byte-order mark. */
+  readonly encoding?: string | undefined;
+  /** Whether to read what a sheet hides. */
+  readonly hidden?: boolean | undefined;
 }
 
 export interface TableLayout {
@@ -85,7 +89,7 @@ function delimiterOfOneColumn(file: ListFile, headerLine: number): string | unde
 function delimiterOf(file: ListFile, headerLine: number | undefined): string {
   if (/\.(tsv|tab)$/i.test(file.name) && file.head.includes('\t')) return '\t';
   // The default of R's `write.table`.
-  if (/^"[^"\r\n]*"(( "[^"\r\n]*")+[\r\n]|\r?\n"\d+" )/.test(file.head)) return ' ';
+  if (/^"[^"\r\n]*"(( "[^"\r\n]*")+[\r\n]|\r?\n"(\d+" |[^"\r\n]+" [-\d"]))/.test(file.head)) return ' ';
   const ofOneColumn = headerLine === undefined ? undefined : delimiterOfOneColumn(file, headerLine);
   if (ofOneColumn !== undefined) return ofOneColumn;
   const readings = csvReadingsOf(file);
@@ -264,16 +268,22 @@ export function layoutAmong(rows: readonly LineCells[], origin: Origin, headerLi
   return layout;
 }
 
-/** R's `write.table` begins each row with its quoted number, and gives that column no cell in the header. */
-function withIndexCell(file: ListFile, rows: readonly LineCells[]): readonly LineCells[] {
+/** A value that R writes without quotes. A year may be the name of a column. */
+const isValueOfR = (cell: string): boolean => /^(?!(19|20)\d\d$)(-?\d[\d.,]*(e[+-]\d+)?|NA|TRUE|FALSE)$/.test(cell);
+
+/** R's `write.table` begins each row with its quoted number or name, and gives that column no cell in the header. */
+function withIndexCell(file: ListFile, rows: readonly LineCells[], headerLine: number | undefined): readonly LineCells[] {
   const [header, ...data] = rows;
-  if (header === undefined || !/^"[^\r\n]*\r?\n"\d+"/.test(file.head)) return rows;
+  if (header === undefined || !/^"[^\r\n]*\r?\n"/.test(file.head)) return rows;
   // A cell may have a delimiter after an escaped quote. That is refused later, with its cause.
-  const numbered = data.filter(({ cells }) => /^\d+$/.test(cells[0] ?? '') && cells.length === header.cells.length + 1);
+  const longer = data.filter(({ cells }) => cells.length === header.cells.length + 1);
+  const names = longer.map(({ cells }) => cells[0] ?? '');
   // Other programs end each row with a delimiter, and R quotes an empty cell.
-  const hasLastCell = numbered.some(({ cells }) => isFilled(cells.at(-1) ?? '')) || /[,;\t ]""\r?\n/.test(file.head);
-  const hasIndex = 2 * numbered.length > data.length && hasLastCell;
-  return hasIndex ? [{ ...header, cells: ['', ...header.cells] }, ...data] : rows;
+  const hasLastCell = longer.some(({ cells }) => isFilled(cells.at(-1) ?? '')) || /[,;\t ]""\r?\n/.test(file.head);
+  // Unless the second line is surely data, it may be the header below a title.
+  const isData = headerLine === undefined ? data[0]?.cells.some(isValueOfR) === true : headerLine === header.line;
+  const areNames = names.every((name) => /^\d+$/.test(name)) || (isData && new Set(names).size === names.length);
+  return 2 * longer.length > data.length && hasLastCell && areNames ? [{ ...header, cells: ['', ...header.cells] }, ...data] : rows;
 }
 
 export function csvLayoutOf(
@@ -281,5 +291,5 @@ export function csvLayoutOf(
   { headerLine, delimiter = namedDelimiter(file) ?? delimiterOf(file, headerLine) }: LayoutFlags,
 ): TableLayout & { readonly delimiter: string } {
   const { rows } = readingBy(file, delimiter, (headerLine ?? 0) + sampledRows);
-  return { delimiter, ...layoutAmong(withIndexCell(file, rows), { name: file.name, kind: 'text' }, headerLine) };
+  return { delimiter, ...layoutAmong(withIndexCell(file, rows, headerLine), { name: file.name, kind: 'text' }, headerLine) };
 }

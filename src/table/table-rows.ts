@@ -22,7 +22,6 @@ export interface ListRows {
 
 /** The further facts that a sheet has about its cells. */
 export interface CellFacts<Row> {
-  isHidden(column: number): boolean;
   formats(columns: readonly NamedColumn[]): PayloadList['formats'];
   exactCells(row: Row, columns: readonly NamedColumn[]): ExactCells | undefined;
 }
@@ -67,9 +66,6 @@ export function tableRows<Row extends LineCells>(
     const { remarks } = named;
     const columns = names();
     for (const remark of remarks.slice(0, maxRemarks)) note(`${name}: ${remark}`);
-    const hidden = named.all.filter(({ at }) => facts?.isHidden(at)).map((column) => JSON.stringify(column.name));
-    if (hidden.length > 0)
-      note(`${name}: hidden columns are read like the others, so agents and models can get them: ${hidden.join(', ')}`);
     if (isGuess || columns.length === 1 || remarks.length > maxRemarks || header.firstLine < header.line || !looksLikeNames(header))
       note(`${name} is read as a table with the header ${columns.join(', ').replaceAll(/\s+/g, ' ')}`);
     const formats = facts?.formats(named.all);

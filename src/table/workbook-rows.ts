@@ -7,11 +7,11 @@ import { headLength } from './text-file.ts';
 import type { WorkbookPart } from './workbook/archive.ts';
 import { exactCellsOf } from './workbook/exact-cells.ts';
 import { WorkbookFlaw } from './workbook/flaws.ts';
-import { hiddenColumnsOf } from './workbook/hidden-columns.ts';
+import { HiddenParts } from './workbook/hidden-parts.ts';
 import { type MergedCells, mergedCellsOf, withMergedCells } from './workbook/merged-cells.ts';
 import { SheetSurvey } from './workbook/sheet-survey.ts';
 import { type ShownRow, shownRows } from './workbook/shown-rows.ts';
-import { storedRows } from './workbook/stored-rows.ts';
+import { type StoredRow, storedRows } from './workbook/stored-rows.ts';
 import { openWorkbook, type Workbook, type Worksheet } from './workbook/workbook.ts';
 
 /** The lines that may be a part of the header: so many above the line that the user names, and so many below. */
@@ -34,33 +34,41 @@ async function rowsOfSheet(
   name: string,
   workbook: Workbook,
   sheet: Worksheet,
-  { headerLine }: LayoutFlags,
+  { headerLine, hidden: readsHidden = false }: LayoutFlags,
   note: Remark,
 ): Promise<ListRows> {
   const part = sheet.part();
   const firstLine = (headerLine ?? 1) - linesAbove;
   const { down, across } = await mergedCellsOf(part, (line) => line >= firstLine && line < firstLine + linesBelow);
-  const rows = () => shownRows(down.size === 0 ? storedRows(part) : withMergedCells(storedRows(part), down), workbook);
-  const sample = await sampleOf(rows(), firstLine, across);
-  if (sample.length === 0 && headerLine === undefined) throw new ListError(`${name}: the sheet ${JSON.stringify(sheet.name)} is empty`);
-  const layout = layoutAmong(sample, { name, kind: 'sheet' }, headerLine);
+  const stored = () => (down.size === 0 ? storedRows(part) : withMergedCells(storedRows(part), down));
+  const hidden = readsHidden ? undefined : await HiddenParts.of(part, workbook, headerLine);
+  const allHidden = () => new ListError(`${name}: the sheet ${JSON.stringify(sheet.name)} hides all its rows`, '--hidden includes them');
+  // Headings may span hidden columns, so the header is found among all columns.
+  const sample = await sampleOf(shownRows(hidden?.withoutRows(stored()) ?? stored(), workbook), firstLine, across);
+  if (sample.length === 0 && headerLine === undefined)
+    throw hidden?.isEmpty === false ? allHidden() : new ListError(`${name}: the sheet ${JSON.stringify(sheet.name)} is empty`);
+  const whole = layoutAmong(sample, { name, kind: 'sheet' }, headerLine);
+  const layout = hidden?.layoutWithoutColumns(whole) ?? whole;
+  const visible = (): AsyncIterable<StoredRow> => hidden?.withoutColumns(hidden.withoutRows(stored())) ?? stored();
   const survey = new SheetSurvey();
   let readings = 0;
   async function* below(): AsyncGenerator<ShownRow> {
     const isFirst = readings++ === 0;
+    let count = 0;
     try {
-      for await (const row of rows()) {
+      for await (const row of shownRows(visible(), workbook)) {
         if (row.line <= layout.header.line) continue;
         if (isFirst) survey.add(row);
+        count++;
         yield row;
       }
       survey.checkFormulas(workbook);
     } catch (error) {
       throw explained(name, error);
     }
+    if (count === 0 && hidden?.isEmpty === false) throw allHidden();
   }
   const table = tableRows({ name }, layout, below, note, {
-    isHidden: await hiddenColumnsOf(part),
     formats(columns) {
       const formats = columns.map(({ at }) => survey.formatOf(at));
       return formats.some((format) => format !== '') ? formats : undefined;
@@ -68,6 +76,8 @@ async function rowsOfSheet(
     exactCells: (row, columns) => exactCellsOf(row, columns, (at) => survey.formatOf(at)),
   });
   const finish = () => {
+    if (hidden?.isEmpty === false)
+      note(`${name}: what the sheet hides is left out: ${hidden.textUnder(whole.header)}; --hidden includes it`);
     for (const remark of survey.remarks) note(`${name}: ${remark}`);
     return table.finish();
   };
@@ -79,7 +89,9 @@ async function sampleOf(rows: AsyncIterable<ShownRow>, firstLine: number, across
   let length = 0;
   for await (const { line, cells, stored } of rows) {
     if (line < firstLine) continue;
-    sample.push({ line, cells, height: 1, spans: across.get(line) ?? new Map(), continued: new Set(stored.continued) });
+    // Hidden rows leave no gap, which would set a title apart from its table.
+    const height = 1 + (stored.hiddenBelow ?? 0);
+    sample.push({ line, cells, height, spans: across.get(line) ?? new Map(), continued: new Set(stored.continued) });
     if (sample.length >= sampledRows || (length += cells.join().length) > headLength) break;
   }
   return sample;

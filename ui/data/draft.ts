@@ -18,6 +18,8 @@ export const terms = signal<Terms>(blank);
 interface FileChoices {
   readonly sheet?: string | undefined;
   readonly headerLine?: number | undefined;
+  readonly encoding?: string | undefined;
+  readonly hidden?: boolean | undefined;
 }
 
 export interface ReadTable {
@@ -46,8 +48,13 @@ const messageOf = (error: unknown): string =>
   error instanceof QuorateError ? error.failure.detail : error instanceof Error ? error.message : String(error);
 
 /** The form has controls in place of the command line's flags. */
+const withControls = (text: string): string =>
+  text.replace('name its encoding, such as --encoding', 'choose its encoding, such as').replace('--hidden', 'the box "hidden cells"');
+
 const adviceOf = (error: unknown): string =>
-  error instanceof ListError && error.next !== undefined && !/--(sheet|header-line)/.test(error.next) ? `; ${error.next}` : '';
+  error instanceof ListError && error.next !== undefined && !/--(sheet|header-line)/.test(error.next)
+    ? `; ${withControls(error.next)}`
+    : '';
 
 export function takeFile(file: File): void {
   if (sentRows.peek() !== undefined) return;
@@ -78,7 +85,7 @@ export async function readFile({ file, choices, sheets }: Omit<Draft, 'phase'>):
 async function tableIn(file: File, choices: FileChoices): Promise<ReadTable> {
   const { readDroppedFile } = await import('../table-files.ts');
   const notes = new Set<string>();
-  const list = await readDroppedFile(file, choices, (text) => void notes.add(text));
+  const list = await readDroppedFile(file, choices, (text) => void notes.add(withControls(text)));
   const firstRows: unknown[] = [];
   for await (const payload of list.payloads) if (firstRows.push(payload) === previewedRows) break;
   return { list, firstRows, notes: [...notes] };

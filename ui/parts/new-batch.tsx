@@ -9,6 +9,25 @@ import { Card, Text } from './basics.tsx';
 /** The rows of a trial, and the columns that get a button. */
 const [triedRows, maxColumnButtons] = [5, 40];
 
+/** The encodings that a person can choose for a text, by their languages. */
+const encodings = {
+  Unicode: ['utf-8', 'utf-16le', 'utf-16be'],
+  'Western European': ['windows-1252', 'iso-8859-15', 'macintosh'],
+  'Central European': ['windows-1250', 'iso-8859-2', 'iso-8859-16'],
+  Baltic: ['windows-1257', 'iso-8859-4', 'iso-8859-13'],
+  Cyrillic: ['windows-1251', 'iso-8859-5', 'koi8-r', 'koi8-u', 'ibm866', 'x-mac-cyrillic'],
+  Greek: ['windows-1253', 'iso-8859-7'],
+  Turkish: ['windows-1254', 'iso-8859-3'],
+  Hebrew: ['windows-1255', 'iso-8859-8'],
+  Arabic: ['windows-1256', 'iso-8859-6'],
+  Chinese: ['gbk', 'gb18030', 'big5'],
+  Japanese: ['shift_jis', 'euc-jp', 'iso-2022-jp'],
+  Korean: ['euc-kr'],
+  Thai: ['windows-874'],
+  Vietnamese: ['windows-1258'],
+  'Nordic and Celtic': ['iso-8859-10', 'iso-8859-14'],
+};
+
 /** Takes a file that is dropped anywhere on the dashboard, which the browser would otherwise open in its place. */
 export function onFileDrag(event: DragEvent): void {
   if (event.dataTransfer?.types.includes('Files') !== true) return;
@@ -84,6 +103,31 @@ function FileChoices({ of }: { readonly of: Draft }) {
           placeholder="automatic"
           value={choices.headerLine ?? ''}
           onInput={({ currentTarget: { valueAsNumber: line } }) => choose({ headerLine: line >= 1 ? Math.floor(line) : undefined })}
+        />
+      </label>
+      <label>
+        <span>encoding</span>
+        <select
+          name="encoding"
+          value={choices.encoding ?? 'utf-8'}
+          onChange={({ currentTarget }) => choose({ encoding: currentTarget.value })}
+        >
+          {Object.entries(encodings).map(([languages, names]) => (
+            <optgroup label={languages}>
+              {names.map((name) => (
+                <option value={name}>{name}</option>
+              ))}
+            </optgroup>
+          ))}
+        </select>
+      </label>
+      <label>
+        <span>hidden cells</span>
+        <input
+          name="hidden"
+          type="checkbox"
+          checked={choices.hidden === true}
+          onChange={({ currentTarget }) => choose({ hidden: currentTarget.checked })}
         />
       </label>
     </div>

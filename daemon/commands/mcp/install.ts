@@ -7,7 +7,7 @@ import { toolsNamed } from '../../../src/mcp/tools.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { makeDirectory } from '../../cli/files.ts';
 import type { Session } from '../../cli/session.ts';
-import { settingsFile, textIn } from '../../cli/user-file.ts';
+import { markedTextIn, settingsFile } from '../../cli/user-file.ts';
 import { type Client, projectFiles, serversKey, userFile } from '../../machine/mcp-clients.ts';
 import { authorizations, bridgeVariables, type Entry, withJson, withToml } from './client-files.ts';
 
@@ -69,13 +69,10 @@ export async function install(client: Client, flags: InstallFlags, session: Sess
   const path = await realpath(named).catch(() => named);
   await makeDirectory(dirname(path), 0o755);
   try {
-    const text = await settingsFile(path).then(
-      (file) => textIn(file, context),
-      (error: unknown) => {
-        if (codeOf(error) !== 'ENOENT') throw error;
-        return undefined;
-      },
-    );
+    const text = await settingsFile(path).then(markedTextIn, (error: unknown) => {
+      if (codeOf(error) !== 'ENOENT') throw error;
+      return undefined;
+    });
     const mode = text === undefined ? (flags.project === true ? 0o644 : 0o600) : (await stat(path)).mode;
     const draft = `${path}.${randomUUID()}`;
     await writeFile(draft, merged(text ?? ''), { mode, flush: true });

@@ -48,6 +48,7 @@ export const withInputFlags = (command: Command): Command =>
     )
     .option('--delimiter <character>', 'between the cells of a table, or tab (default: detected)', delimiterNamed)
     .option('--sheet <name>', 'the sheet of a workbook, by name or number (default: the only visible one with rows)')
+    .option('--hidden', "also read the columns, rows and cells that a workbook's sheet hides")
     .option('--header-line <n>', "the line with the names of a table's columns (default: detected)", wholeNumber(1, 1000))
     .option('--limit <n>', 'run only the first rows, print their answers, and estimate the cost and time of all', wholeNumber(1, 1_000_000))
     .option('--reuse <batch>', 'take the answers of equal rows from this earlier batch, and run only the other rows')
@@ -75,6 +76,7 @@ export async function submitPayloads(type: string, from: string, flags: SubmitFl
     delimiter,
     headerLine,
     sheet,
+    hidden,
     batchBudget,
     limit,
     reuse,
@@ -98,6 +100,8 @@ export async function submitPayloads(type: string, from: string, flags: SubmitFl
     delimiter,
     headerLine,
     sheet,
+    hidden,
+    encoding: session.context.encoding(),
     headers: traceHeaders(session.context),
   };
   const { submitBatch } = await import('../batch/submit.ts');

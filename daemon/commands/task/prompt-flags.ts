@@ -1,3 +1,4 @@
+import { isAscii, isUtf8 } from 'node:buffer';
 import { statSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { schemaOfFields } from '../../../src/contract/answer-fields.ts';
@@ -5,7 +6,7 @@ import { maxPromptLength } from '../../../src/core/instructions.ts';
 import { isObject } from '../../../src/core/object-of.ts';
 import { messageOf, usageError } from '../../cli/errors.ts';
 import { jsonOf } from '../../cli/payload.ts';
-import { maxValueBytes, pathIn, readDocument, type Reader } from '../../cli/user-file.ts';
+import { markedTextIn, maxValueBytes, pathIn, type Reader, textIn, userFile, withPlainLines } from '../../cli/user-file.ts';
 
 export interface PromptFlags {
   readonly prompt?: string | undefined;
@@ -41,8 +42,12 @@ function isFile(path: string): boolean {
 const looksLikePath = (text: string): boolean =>
   !text.includes('{{') && /^(-$|@|\.{0,2}\/\S*$|\.{1,2}\/|[\w~.-]+\/[\w./-]*$|\S+\.[a-z][a-z\d]{0,7}$)/i.test(text);
 
-const textAt = async (argument: string, reader: Reader): Promise<string> =>
-  (await readDocument(pathIn(argument), maxValueBytes, reader)).text.replace(/\n+$/, '');
+/** `--encoding` is usually meant for the list beside this file, and must not garble a prompt that is UTF-8. */
+async function textAt(argument: string, reader: Reader): Promise<string> {
+  const file = await userFile(pathIn(argument), maxValueBytes, reader);
+  const text = isUtf8(file.bytes) && !isAscii(file.bytes) ? markedTextIn(file) : textIn(file, reader);
+  return withPlainLines(text).replace(/\n+$/, '');
+}
 
 async function promptIn(argument: string, reader: Reader): Promise<string> {
   const prompt = looksLikePath(argument) || isFile(argument) ? await textAt(argument, reader) : argument;

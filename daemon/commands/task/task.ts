@@ -187,7 +187,7 @@ export function withSubmitFlags(submit: Command): Command {
     .optionsGroup('Many tasks from a file:')
     .option(
       '--from <file>',
-      'with a type, payloads as rows of xlsx or CSV, lines of text, a Markdown list, or JSON; without, whole tasks in JSON or YAML; - for stdin',
+      'with a type, payloads as rows of xlsx or CSV, lines of text, a Markdown list, or JSON; without, whole tasks in JSON or YAML; - for stdin; text is UTF-8 unless --encoding names another encoding',
     );
   withTaskFlags(withInputFlags(submit))
     .optionsGroup('When it starts:')
@@ -213,7 +213,8 @@ export async function submitTasks(type: string | undefined, flags: SubmitFlags, 
   if (type === undefined) throw usageError('a task needs a type', 'write `quorate task submit TYPE`, or name a file with --from');
   if ((flags.format ?? flags.delimiter ?? flags.headerLine ?? flags.batchBudget) !== undefined)
     throw usageError('--format, --delimiter, --header-line and --batch-budget need --from');
-  if ((flags.sheet ?? flags.limit ?? flags.reuse) !== undefined) throw usageError('--sheet, --limit and --reuse need --from');
+  if ((flags.sheet ?? flags.hidden ?? flags.limit ?? flags.reuse) !== undefined)
+    throw usageError('--sheet, --hidden, --limit and --reuse need --from');
   const { id = await idAfter(after, session), wait: _wait, waitForRoom: _room, at: startAt, ...fields } = flags;
   const body = { type, ...(await taskFieldsOf(fields, session.context)), id, after, startAt };
   return await submitOne(body, flags, session);

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { decoded, encodingOf } from '../encoding.ts';
+import { decoded, EncodingError } from '../../core/text-encoding.ts';
 
 /** Limit of settings, keys and certificates. Chains of epochs and the settings of MCP clients grow with time. */
 export const maxSettingsBytes = 64 * 2 ** 20;
@@ -35,11 +35,13 @@ export function settingsBytes(path: string): Buffer | undefined {
   }
 }
 
-/** Reads a file in the encoding in which an editor has saved it. @throws if it can't be read as text. */
+/** Reads a file in UTF-8, or with a byte-order mark. @throws if it can't be read as text. */
 export function settingsText(path: string): string {
   const bytes = settingsBytes(path);
   if (bytes === undefined) throw new Error(`it is larger than the limit of ${maxSettingsBytes / 2 ** 20} MiB`);
-  const text = decoded(bytes, encodingOf(bytes));
-  if (text === undefined) throw new Error(`it is not text in UTF-8, but seems to be ${encodingOf(bytes)}`);
-  return text;
+  try {
+    return decoded(bytes);
+  } catch (error) {
+    throw error instanceof EncodingError ? new Error(`it ${error.message}; save it as UTF-8`, { cause: error }) : error;
+  }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname } from 'node:path';
 import * as z from 'zod';
 import { messageOf } from '../../client/answers.ts';
-import { decoded, encodingOf } from '../../client/encoding.ts';
+import { decoded } from '../../core/text-encoding.ts';
 import type { WorkerTask } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
 import { codeOf } from '../../core/errors.ts';
@@ -83,7 +83,7 @@ export class TaskFiles {
   readUsage(): string | undefined {
     try {
       const bytes = readUntrusted(dirname(this.#usageFile), basename(this.#usageFile), maxUsageBytes);
-      const { data } = usageSchema.safeParse(JSON.parse(decoded(bytes, encodingOf(bytes)) ?? 'null'));
+      const { data } = usageSchema.safeParse(JSON.parse(decoded(bytes)));
       if (data === undefined) return 'it must be JSON such as {"usd": 0.12}';
       this.#task.usage(data);
       return undefined;

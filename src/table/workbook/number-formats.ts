@@ -13,6 +13,8 @@ export interface NumberFormat {
   readonly pattern: string;
   /** `date`: it shows a day of the calendar. `unknown`: it can't be applied, so the plain number is shown. */
   readonly kind: 'number' | 'date' | 'unknown';
+  /** The values of which it shows nothing, as `;;;` does. A hidden number has the general format as its pattern. */
+  readonly hides?: { readonly numbers: boolean; readonly texts: boolean };
 }
 
 /** The format with this id, and with this pattern if the workbook defines one. */
@@ -20,7 +22,11 @@ export function numberFormatOf(id: number, pattern = builtIn(id)): NumberFormat 
   if (/^(general|@|)$/i.test(pattern)) return { pattern: generalFormat, kind: 'number' };
   if (pattern.length > maxFormatLength || !isValidFormat(pattern)) return { pattern: generalFormat, kind: 'unknown' };
   const codes = pattern.replaceAll(/"[^"]*"|\\.|\[(?![hms]+\])[^\]]*\]/gi, '');
-  return { pattern, kind: isDateFormat(pattern) && (/[dy]/i.test(codes) || !/[hs[]/i.test(codes)) ? 'date' : 'number' };
+  const isBlank = (value: number | string): boolean => format(pattern, value).trim() === '';
+  // A pattern with a placeholder shows some number, even if it hides those within a condition.
+  const hides = { numbers: !/[\d#?]/.test(codes) && [1, -1, 0].every(isBlank), texts: isBlank('a') };
+  if (hides.numbers) return { pattern: generalFormat, kind: 'number', hides };
+  return { pattern, kind: isDateFormat(pattern) && (/[dy]/i.test(codes) || !/[hs[]/i.test(codes)) ? 'date' : 'number', hides };
 }
 
 /** The text of a number in a cell. Without a format it has all 15 digits, of which a narrow column would hide some. */

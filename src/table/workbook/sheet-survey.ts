@@ -13,7 +13,6 @@ export class SheetSurvey {
   #formulas: 'none' | 'all zero' | 'calculated' = 'none';
 
   add({ line, cells, numbers, stored }: ShownRow): void {
-    if (stored.isHidden) this.#count('hidden rows are read like the others', `row ${line}`);
     for (const { column, type, value, isFormula } of stored.cells) {
       const [text = '', number, before] = [cells[column], numbers[column], this.#formats[column]];
       if (type === 'e') this.#count('error values are read as text', `${text} in ${cellAddress(column, line)}`);

@@ -20,6 +20,8 @@ export interface StoredRow {
   readonly cells: StoredCell[];
   /** The columns whose cells are merged with the row above. */
   readonly continued?: readonly number[];
+  /** The number of hidden rows between it and the next row that is read. */
+  readonly hiddenBelow?: number;
 }
 
 /** Returns 1 for `B7`. */
@@ -31,9 +33,12 @@ export function columnOfCell(address: string): number {
 
 export const cellAddress = (column: number, line: number): string => `${lettersOf(column)}${line}`;
 
-/** Whether a row or a column is hidden, or has no height or width. */
+/** Below this height in points, or this width in characters, nothing of a cell can be read. */
+const leastSize = { ht: 2, width: 0.5 };
+
+/** Whether a row or a column is hidden, filtered, in a collapsed group, or too small to show anything. */
 export const isHiddenBy = (attributes: XmlAttributes, size: 'ht' | 'width'): boolean =>
-  isXmlTrue(attributes['hidden']) || Number.parseFloat(attributes[size] ?? '') === 0;
+  isXmlTrue(attributes['hidden']) || Number.parseFloat(attributes[size] ?? '') < leastSize[size];
 
 /** The rows of a sheet that have a value or a formula. */
 export async function* storedRows(sheet: WorkbookPart): AsyncGenerator<StoredRow> {

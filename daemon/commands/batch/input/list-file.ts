@@ -37,12 +37,12 @@ export async function withListFile<T>(argument: string, context: Context, job: (
   }
 }
 
-async function* checkedPieces(path: string, name: string, { stdinPieces, interrupt }: Context): AsyncGenerator<Buffer> {
+async function* checkedPieces(path: string, name: string, { stdinPieces, interrupt, encoding }: Context): AsyncGenerator<Buffer> {
   let [size, limit] = [0, maxBytes];
   try {
     const pieces: AsyncIterable<Buffer> = path === '-' ? stdinPieces() : createReadStream(path, { signal: interrupt });
     for await (const piece of pieces) {
-      if (size === 0 && containerOf(name, piece) !== 'text') limit = workbookBounds.fileBytes;
+      if (size === 0 && containerOf(name, piece, encoding()) !== 'text') limit = workbookBounds.fileBytes;
       if ((size += piece.length) > limit) throw tooLarge(name, limit);
       yield piece;
     }

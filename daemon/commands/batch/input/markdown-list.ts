@@ -4,7 +4,7 @@
 export interface ListEntry {
   /** The number of its first line. */
   readonly line: number;
-  /** Without its marker, its checkbox and its indentation. */
+  /** Without its marker, its checkbox and its indentation, and after the headings above it. */
   readonly text: string;
   readonly isDone: boolean;
 }
@@ -34,29 +34,56 @@ const indentOf = (text: string): number => text.replace(/\S[^]*/, '').replaceAll
 /** One line, or all lines of a code fence or a comment. */
 interface Passage {
   readonly line: number;
-  readonly kind: 'blank' | 'item' | 'heading' | 'text' | 'code' | 'comment' | 'unclosed';
+  readonly kind: 'blank' | 'item' | 'heading' | 'label' | 'rule' | 'text' | 'code' | 'comment' | 'unclosed';
   readonly lines: readonly string[];
 }
 
 function* passagesOf(lines: readonly string[]): Generator<Passage> {
   const hasFrontMatter = lines[0] === '---' && /^[\w-]+:/.test(lines[1] ?? '');
+  let hasLabels = false;
   for (let at = hasFrontMatter ? lines.indexOf('---', 1) + 1 : 0; at < lines.length; at++) {
     const [first, text] = [at, lines[at] ?? ''];
     const fence = fenceStart.exec(text)?.[1];
-    const kind = fence !== undefined ? 'code' : text.startsWith('<!--') ? 'comment' : kindOfLine(lines, at);
+    const kind = fence !== undefined ? 'code' : text.startsWith('<!--') ? 'comment' : kindOfLine(lines, at, hasLabels);
+    hasLabels ||= kind === 'label';
     if (kind === 'code') for (at++; at < lines.length && !new RegExp(`^\\s*${fence}+$`).test(lines[at] ?? '');) at++;
     if (kind === 'comment') while (lines[at]?.includes('-->') === false) at++;
     yield { line: first + 1, kind: at < lines.length ? kind : 'unclosed', lines: lines.slice(first, at + 1) };
   }
 }
 
-function kindOfLine(lines: readonly string[], at: number): Passage['kind'] {
+/** `hasLabels`: the list has sections with labels, so that a further label needs no empty line before it. */
+function kindOfLine(lines: readonly string[], at: number, hasLabels: boolean): Passage['kind'] {
   const [before = '', text = '', next = '', afterNext = ''] = [-1, 0, 1, 2].map((offset) => lines[at + offset]);
   if (text === '') return 'blank';
-  if (headingLine.test(text) || ruleLine.test(text)) return 'heading';
+  if (headingLine.test(text)) return 'heading';
+  if (ruleLine.test(text)) return 'rule';
   if (itemStart.test(text)) return 'item';
-  const isTitle = /^(={3,}|-{3,})$/.test(next) || (labelLine.test(text) && itemStart.test(next || afterNext));
-  return before === '' && isTitle ? 'heading' : 'text';
+  if (before === '' && /^(={3,}|-{3,})$/.test(next)) return 'heading';
+  const standsApart = before === '' || headingLine.test(before) || hasLabels;
+  return standsApart && labelLine.test(text) && itemStart.test(next || afterNext) ? 'label' : 'text';
+}
+
+/** Whether a line of text outside the items names those below it, although it has no markup. */
+const isPlainLabel = (lines: readonly string[], at: number): boolean =>
+  /[^.!?]$/.test(lines[at] ?? '') && (lines[at - 1] ?? '') === '' && itemStart.test(lines[at + 1] || (lines[at + 2] ?? ''));
+
+interface Heading {
+  /** From 1 to 6, or `labelLevel`. */
+  readonly level: number;
+  readonly text: string;
+}
+
+const labelLevel = 7;
+
+/** The heading in a line, without its markup. `next` is the line below, which may underline it. */
+function headingIn(line: string, next: string): Heading {
+  const level = /^\s*(#{1,6})(\s|$)/.exec(line)?.[1]?.length ?? (next.startsWith('===') ? 1 : next.startsWith('---') ? 2 : labelLevel);
+  const bare = line
+    .replace(/^\s*#{1,6}(\s|$)/, '')
+    .replace(/\s#+$/, '')
+    .trim();
+  return { level, text: bare.replace(/^\*\*(.+)\*\*:?$/, '$1').replace(/:$/, '') };
 }
 
 /** An item while its lines are read. */
@@ -64,6 +91,7 @@ interface OpenItem {
   readonly line: number;
   readonly first: string;
   readonly rest: string[];
+  readonly headings: readonly Heading[];
 }
 
 /** Whether a passage belongs to the item above it. */
@@ -75,30 +103,53 @@ function continues({ first, rest }: OpenItem, { kind, lines: [text = ''] }: Pass
   return kind === 'item' && /^\s*\d/.test(first) && !/^\s*\d/.test(text) && (rest.at(-1) !== '' || first.endsWith(':'));
 }
 
-function entryOf({ line, first, rest }: OpenItem): ListEntry {
+function entryOf({ line, first, rest, headings }: OpenItem, documentTitle: Heading | undefined): ListEntry {
   const margin = rest.reduce((least, text) => (text === '' ? least : Math.min(least, text.search(/\S/))), Infinity);
   const title = first.replace(itemStart, '');
   const isTicked = /\S/.test(itemStart.exec(first)?.groups?.['box'] ?? '');
   const text = [title, ...rest.map((each) => each.slice(margin))].join('\n').trim();
-  return { line, text, isDone: isTicked || /^~~[^~]+~~$/.test(title) };
+  const path = headings.filter((heading) => heading !== documentTitle && heading.text !== '').map((heading) => heading.text);
+  return {
+    line,
+    text: path.length === 0 || text === '' ? text : `${path.join(' > ')}: ${text}`,
+    isDone: isTicked || /^~~[^~]+~~$/.test(title),
+  };
 }
 
-/** Finds the outermost items. Each keeps its further lines, its sub-items and its code. */
+/** Finds the outermost items. Each keeps its headings, its further lines, its sub-items and its code. */
 export function readMarkdownList(source: string): MarkdownList {
-  const [items, strayLines]: [OpenItem[], number[]] = [[], []];
+  const all = source.split(/\r\n?|\n/).map((text) => text.replace(/^\uFEFF/, '').trimEnd());
+  const items: OpenItem[] = [];
+  const strayLines: number[] = [];
+  const found: Heading[] = [];
+  let headings: readonly Heading[] = [];
   let open: OpenItem | undefined;
-  let [plainLines, hasMarkup] = [0, false];
+  let plainLines = 0;
+  let hasMarkup = false;
   let unclosedLine: number | undefined;
-  for (const passage of passagesOf(source.split(/\r\n?|\n/).map((text) => text.replace(/^\uFEFF/, '').trimEnd()))) {
+  for (const passage of passagesOf(all)) {
     const { line, kind, lines } = passage;
     const [text = ''] = lines;
     if (kind === 'unclosed') unclosedLine = line;
     if (open !== undefined && continues(open, passage)) for (const each of lines) open.rest.push(each);
-    else if (kind === 'item') items.push((open = { line, first: text, rest: [] }));
-    else if (kind !== 'comment') open = undefined;
-    if (open === undefined && (kind === 'text' || kind === 'code')) strayLines.push(line);
+    else if (kind === 'item') items.push((open = { line, first: text, rest: [], headings }));
+    else if (kind !== 'comment') {
+      open = undefined;
+      if (kind === 'heading' || kind === 'label' || (kind === 'text' && isPlainLabel(all, line - 1))) {
+        const heading = headingIn(text, all[line] ?? '');
+        found.push(heading);
+        headings = [...headings.filter(({ level }) => level < heading.level), heading];
+      } else if (kind === 'rule') headings = headings.filter(({ level }) => level < labelLevel);
+      else if (kind === 'text' || kind === 'code') strayLines.push(line);
+    }
     if (kind === 'text' && (open === undefined || indentOf(text) === 0)) plainLines++;
     else if (kind !== 'blank') hasMarkup ||= open?.line !== line || itemStart.exec(text)?.groups?.['box'] !== undefined;
   }
-  return { entries: items.map(entryOf).filter(({ text }) => text !== ''), strayLines, plainLines, hasMarkup, unclosedLine };
+  const title = titleAmong(found, items);
+  const entries = items.map((item) => entryOf(item, title)).filter(({ text }) => text !== '');
+  return { entries, strayLines, plainLines, hasMarkup, unclosedLine };
 }
+
+/** The first heading names the file and no section, if it has the top level and stands above all items. */
+const titleAmong = ([first]: readonly Heading[], items: readonly OpenItem[]): Heading | undefined =>
+  first?.level === 1 && items.every(({ headings }) => headings[0] === first) ? first : undefined;

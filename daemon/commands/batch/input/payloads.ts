@@ -26,6 +26,8 @@ export const payloadsIn = (file: FileBytes, flags: InputFlags, note: Remark): Pr
 function rowsIn(file: ListFile, flags: InputFlags, note: Remark): ListRows {
   if (flags.format !== 'text' && /^\s*```/.test(file.head))
     throw usageError(`${file.name} begins with a code fence`, 'delete the lines with ```');
+  if ((flags.format ?? 'csv') !== 'csv' && (flags.delimiter ?? flags.headerLine) !== undefined)
+    throw usageError(`--delimiter and --header-line are for tables, and not for --format ${flags.format}`, 'leave out one of them');
   const named = flags.format ?? ((flags.delimiter ?? flags.headerLine) === undefined ? formatByName(file) : 'csv');
   const format = named ?? formatByContent(file);
   if (format === 'text') return { read: () => textRows(file) };
@@ -67,7 +69,7 @@ function formatByContent(file: ListFile): ListFormat {
   const isTable = isEven && header !== undefined && /^"?\p{L}/u.test(file.head);
   if (!isTable && isMarkdownList(file)) return 'markdown';
   if (reading === undefined || header === undefined) return 'text';
-  const isSaved = reading.delimiter === '\t' && file.encoding.startsWith('UTF-16') && reading.evenRows > 1;
+  const isSaved = reading.delimiter === '\t' && file.encoding.startsWith('utf-16') && reading.evenRows > 1;
   if (isSaved || (!isNamedText && (looksLikeNames(header) || isIndexedColumn(reading.rows)))) return 'csv';
   if (!isEven) return 'text';
   throw usageError(
