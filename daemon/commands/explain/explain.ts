@@ -49,7 +49,7 @@ export function addExplainCommands(program: Command, context: Context): void {
     .description('explain the state of a task: its agent, or its closed gates with the commands that help')
     .argument('<id>')
     .addHelpText('after', example('quorate explain task 7f3c'))
-    .action(onTask(context, 'reads', (id, opened) => showTask(opened, id)));
+    .action(onTask(context, (id, opened) => showTask(opened, id)));
   explain
     .command('lock')
     .description('explain the state of a lock: its holders, its waiters, and when it passes on')

@@ -55,7 +55,7 @@ export function addHistoryCommands(program: Command, context: Context): void {
     .description('show every attempt, end and file of a task')
     .argument('<id>')
     .addHelpText('after', example('quorate history get fix-7'))
-    .action(onTask(context, 'reads', showRecords));
+    .action(onTask(context, showRecords));
   withFilter(
     history.command('export').description('print finished tasks as JSON Lines, oldest first; exit 4 if the export may be incomplete'),
   )
@@ -65,7 +65,7 @@ export function addHistoryCommands(program: Command, context: Context): void {
       if (ids.length > 0 && Object.keys(filter).length > 0) throw usageError('name either tasks, or a filter', 'leave out one of them');
       const session = openSession(command, context);
       if (ids.length === 0) await exportEnds(filter, session);
-      for (const given of new Set(ids)) await withTask(given, 'reads', session, (id) => exportLastEnd(id, session));
+      for (const given of new Set(ids)) await withTask(given, session, (id) => exportLastEnd(id, session));
     });
   addStats(history, context);
   addErase(history, context);

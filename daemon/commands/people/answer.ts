@@ -30,7 +30,7 @@ export function addAnswerCommand(program: Command, context: Context): void {
     .addHelpText('after', example(`quorate answer which-title 'the second one'`))
     .action(async (id: string, text: string | undefined, { by }: { readonly by?: string }, command: Command) => {
       const session = openSession(command, context);
-      const task = taskSchema.parse(await withTask(id, 'changes', session, (whole) => session.http.request('GET', taskPath(whole))));
+      const task = taskSchema.parse(await withTask(id, session, (whole) => session.http.request('GET', taskPath(whole))));
       if (task.agree !== undefined)
         return text === undefined ? showAnswers(task, session) : await pickAnswer(task, text, personOf(by, context.env), session);
       checkQuestion(task);

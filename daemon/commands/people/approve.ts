@@ -38,7 +38,7 @@ export function addApproveCommand(program: Command, context: Context): void {
     .option('--open-for <duration>', 'time for the members to vote (default 10m)', durationFrom('100ms', '7d'))
     .addHelpText('after', example(`quorate approve publish-7 --reason 'checked the draft'`))
     .action(
-      onTask(context, 'changes', async (id, session, { reject = false, reason, by, openFor = usualOpenMs }: ApproveFlags) => {
+      onTask(context, async (id, session, { reject = false, reason, by, openFor = usualOpenMs }: ApproveFlags) => {
         const { http, printer } = session;
         const { state, approval, approvalPayload, result } = taskSchema.parse(await http.request('GET', taskPath(id)));
         if (approval === undefined && withCommit.safeParse(result).success)

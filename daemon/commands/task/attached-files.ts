@@ -28,7 +28,7 @@ export function addFile(task: Command, context: Context): void {
     .addHelpText('after', example('quorate task file fix-7 report.pdf > report.pdf'))
     .action((given: string, name: string | undefined, { attempt }: { readonly attempt?: number }, command: Command) => {
       const session = openSession(command, context);
-      return withTask(given, 'reads', session, async (id) =>
+      return withTask(given, session, async (id) =>
         name === undefined ? list(await followRace(id, session), attempt, session) : write(id, name, attempt, session),
       );
     });

@@ -44,7 +44,7 @@ export function addChangeVerbs(task: Command, context: Context): void {
     .option(...commitFlag)
     .option('--whole', 'of a resolution, print the whole change, and not only what differs from the approved one')
     .addHelpText('after', example('quorate task diff night-7 > night-7.patch'))
-    .action(onTask(context, 'reads', printDiff));
+    .action(onTask(context, printDiff));
   task
     .command('review')
     .description('approve or reject the changes of tasks, or ask for changes; without these flags, show each with its verdict')
@@ -123,7 +123,7 @@ async function reviewAll(ids: readonly string[], session: Session, flags: Review
   if (commit !== undefined && ids.length > 1) throw usageError('--commit names the change of one task', 'review the tasks one by one');
   // All are read first, so that a mistyped id leaves no verdict half given.
   const changes: ShownChange[] = [];
-  for (const given of new Set(ids)) changes.push(await withTask(given, 'changes', session, (id) => readChange(id, session, commit)));
+  for (const given of new Set(ids)) changes.push(await withTask(given, session, (id) => readChange(id, session, commit)));
   const shown: ShownChange[] = [];
   const refusals: ApiError[] = [];
   for (const change of changes) {

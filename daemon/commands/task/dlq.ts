@@ -47,16 +47,14 @@ export function addDlqCommands(program: Command, context: Context): void {
     .description('show a dead task with its error and its history')
     .argument('<id>')
     .addHelpText('after', example('quorate dlq get 7f3c'))
-    .action(onTask(context, 'reads', showTask));
+    .action(onTask(context, showTask));
   withFilter(dlq.command('retry').description('requeue a dead task, or all of a queue or a type').argument('[id]'))
     .addHelpText('after', example('quorate dlq retry --queue research'))
     .action(async (id: string | undefined, filter: Filter, command: Command) => {
       if ((id === undefined) === ((filter.queue ?? filter.type) === undefined))
         throw usageError('name either one task, or many with --queue or --type', '`quorate dlq list` shows them');
       const session = openSession(command, context);
-      await (id === undefined
-        ? retryMany(filter, ['dead'], session)
-        : withTask(id, 'changes', session, (whole) => retryTask(whole, session)));
+      await (id === undefined ? retryMany(filter, ['dead'], session) : withTask(id, session, (whole) => retryTask(whole, session)));
     });
   withFilter(dlq.command('purge').description('delete dead tasks, except those that other tasks wait for'))
     .addHelpText('after', example('quorate dlq purge --type resize'))

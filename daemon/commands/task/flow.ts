@@ -15,6 +15,7 @@ import { openSession, type Session } from '../../cli/session.ts';
 import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { submittedText } from '../batch/progress.ts';
 import { count } from '../explain/explanations.ts';
+import { checkUnchanged } from './changed-file.ts';
 import { againWith, refusalText } from './submit-many.ts';
 import { type FileTask, taskList, taskOf } from './task-file.ts';
 import { traceHeaders } from './task-flags.ts';
@@ -73,6 +74,11 @@ const againByPlace = (prefix: string): string => `${againWith(prefix)} if each k
 async function submitFlow(written: readonly Item[], prefix: string, session: Session): Promise<void> {
   const { http, printer, context } = session;
   const tasks = tasksOf(written, prefix, (text) => printer.note(text));
+  await checkUnchanged(
+    written.map((item, at) => ({ ...item, place: at + 1 })),
+    prefix,
+    session,
+  );
   const source = await sourceOfCommand(context);
   const request = { body: tasks, headers: { ...traceHeaders(context), ...sourceHeaders(source) }, isRepeatable: true };
   const answer = await http.request('POST', '/v1/tasks', request).catch((error: unknown) => {

@@ -37,7 +37,7 @@ export function addOutput(task: Command, context: Context, terminal: ReadonlySet
     .option('-f, --follow', 'go on until the task has ended')
     .addHelpText('after', example('quorate task output 7f3c --follow'))
     .action(
-      onTask(context, 'reads', async (id, session, { follow = false, attempt, fence: attemptFence }: OutputFlags) => {
+      onTask(context, async (id, session, { follow = false, attempt, fence: attemptFence }: OutputFlags) => {
         const { http, printer, settings } = session;
         const path = `/v1/tasks/${encodeURIComponent(id)}/output`;
         let isEmpty = true;

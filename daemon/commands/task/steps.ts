@@ -24,7 +24,7 @@ export function addStepVerbs(task: Command, context: Context): void {
     .description('show the saved steps of a task, its wait and its unread signals')
     .argument('<id>')
     .addHelpText('after', example('quorate task steps order-1'))
-    .action(onTask(context, 'reads', showSteps));
+    .action(onTask(context, showSteps));
   task
     .command('signal')
     .description('send a signal to a task, which keeps it until it waits for it')
@@ -35,7 +35,7 @@ export function addStepVerbs(task: Command, context: Context): void {
     .action(async (given: string, name: string, text: string | undefined, _flags: unknown, command: Command) => {
       const session = openSession(command, context);
       const body = { value: text === undefined ? null : await wordsOf(text, context) };
-      const answer = await withTask(given, 'changes', session, (id) =>
+      const answer = await withTask(given, session, (id) =>
         session.http.request('POST', `${taskPath(id)}/signals/${encodeURIComponent(name)}`, {
           body,
           isRepeatable: true,
@@ -53,9 +53,7 @@ export function addStepVerbs(task: Command, context: Context): void {
     .addHelpText('after', example('quorate task budget research-1 usd=10'))
     .action(async (given: string, budget: Readonly<Record<string, number>>, _flags: unknown, command: Command) => {
       const session = openSession(command, context);
-      const answer = await withTask(given, 'changes', session, (id) =>
-        session.http.request('PUT', `${taskPath(id)}/budget`, { body: { budget } }),
-      );
+      const answer = await withTask(given, session, (id) => session.http.request('PUT', `${taskPath(id)}/budget`, { body: { budget } }));
       const { id, state } = submittedSchema.parse(answer);
       session.printer.value(answer, () => `task ${id} has the budget ${pairsText(budget)}, and is ${state}`);
     });

@@ -8,12 +8,10 @@ import type { Printer } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
 import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { bar, submittedText } from '../batch/progress.ts';
-import { type FileTask, taskList, taskOf } from './task-file.ts';
+import { checkUnchanged } from './changed-file.ts';
+import { partsOf, taskList, taskOf, withLines } from './task-file.ts';
 import { traceHeaders } from './task-flags.ts';
 
-/** Limits of one request. The API accepts 1 MiB. */
-const maxPart = 500;
-const maxPartBytes = 900_000;
 /** Remarks on a file that are printed. */
 const maxRemarks = 5;
 
@@ -36,12 +34,6 @@ export const againWith = (id: string): string => `run it again with --id ${id}: 
 /** The same for a file. A task that moves to another line gets another id, and would be submitted again. */
 const againByLine = (id: string): string => `${againWith(id)} if each keeps its line, so empty a line rather than delete it`;
 
-/** A task, and the number of its line in the file. */
-interface Line {
-  readonly at: number;
-  readonly task: FileTask;
-}
-
 /**
  * Submits the tasks of a file in parts. Tasks without an id get one that is made of `id` and their place. So after
  * a failure, the same file can be submitted again with the same `id`, and no task is submitted twice. `isBatch`:
@@ -54,6 +46,7 @@ export async function submitMany(items: Iterable<Item>, id: string, session: Ses
     checkedCount(items, id, printer),
     { ...traceHeaders(context), ...sourceHeaders(source), ...(isBatch && { 'quorate-batch': id }) },
   ];
+  await checkUnchanged(items, id, session);
   let [submitted, existed] = [0, 0];
   const refusals: string[] = [];
   let firstRefusal: string | undefined;
@@ -63,14 +56,13 @@ export async function submitMany(items: Iterable<Item>, id: string, session: Ses
     for (const item of answers) printer.line(JSON.stringify(item));
     for (const refusal of refusals) printer.note(refusal);
   };
-  for (const part of partsOf(items, id)) {
+  for (const part of partsOf(Iterator.from(items).map((item) => ({ at: item.line, task: taskOf(item, id) })))) {
     const body = part.map(({ task }) => task);
     const answer = await http.request('POST', '/v1/tasks', { body, headers, isRepeatable: true }).catch((error: unknown) => {
       if (context.stderrIsTerminal) context.err('\n');
       printAnswers();
       if (!(error instanceof CliError)) throw error;
-      // The node names a field by the task's place in the part.
-      const why = error.message.replace(/^body (\d+)(?:\.|: )?/, (_, place) => `line ${part[Number(place)]?.at}: `);
+      const why = withLines(error.message, part);
       const isRefused = error instanceof ApiError && error.status >= 400 && error.status < 500;
       const unsure = isRefused ? '' : `, and perhaps those of lines ${part[0]?.at} to ${part.at(-1)?.at}`;
       throw withStep(error, againByLine(id), `${why}; ${submitted} of ${total} tasks were submitted before${unsure}`);
@@ -112,21 +104,4 @@ function checkedCount(items: Iterable<Item>, id: string, printer: Printer): numb
   if (remarks > maxRemarks) printer.note(`and ${remarks - maxRemarks} more like these`);
   if (total === 0) throw usageError('the list has no tasks', `write for example ${taskList.example}`);
   return total;
-}
-
-function* partsOf(items: Iterable<Item>, id: string): Generator<Line[]> {
-  let part: Line[] = [];
-  let bytes = 0;
-  for (const item of items) {
-    const line = { at: item.line, task: taskOf(item, id) };
-    const size = Buffer.byteLength(JSON.stringify(line.task));
-    if (part.length === maxPart || (part.length > 0 && bytes + size > maxPartBytes)) {
-      yield part;
-      part = [];
-      bytes = 0;
-    }
-    part.push(line);
-    bytes += size;
-  }
-  if (part.length > 0) yield part;
 }

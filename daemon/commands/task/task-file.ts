@@ -69,6 +69,8 @@ const taskSchema = z.looseObject({
 });
 export type FileTask = z.infer<typeof taskSchema>;
 
+export const idOfPlace = (prefix: string, place: number): string => `${prefix}-${place}`;
+
 /**
  * The task of an item, as HTTP takes it. Without an id, it gets one of `prefix` and its place.
  *
@@ -92,7 +94,38 @@ export function taskOf({ line, place, value }: Item, prefix: string, note: (text
     if (lacksUnit && (typeof given === 'string' || typeof given === 'number'))
       for (const remark of unitRemarks(String(given))) note(`line ${line}: ${name} ${remark}`);
   }
-  const { data, error } = taskSchema.safeParse({ id: `${prefix}-${place}`, ...Object.fromEntries(fields) });
+  const { data, error } = taskSchema.safeParse({ id: idOfPlace(prefix, place), ...Object.fromEntries(fields) });
   if (data === undefined) throw invalid(error.issues[0]?.message ?? '', `write for example ${taskList.example}`);
   return data;
 }
+
+/** A task, and the number of its line in the file. */
+export interface Line {
+  readonly at: number;
+  readonly task: FileTask;
+}
+
+/** Limits of one request. The API accepts 1 MiB. */
+const maxPart = 500;
+const maxPartBytes = 900_000;
+
+/** Cuts tasks into the parts that fit into one request. */
+export function* partsOf<T extends Line>(lines: Iterable<T>): Generator<T[]> {
+  let part: T[] = [];
+  let bytes = 0;
+  for (const line of lines) {
+    const size = Buffer.byteLength(JSON.stringify(line.task));
+    if (part.length === maxPart || (part.length > 0 && bytes + size > maxPartBytes)) {
+      yield part;
+      part = [];
+      bytes = 0;
+    }
+    part.push(line);
+    bytes += size;
+  }
+  if (part.length > 0) yield part;
+}
+
+/** Names the line in a node's message, which names a field by the task's place in the part. */
+export const withLines = (message: string, part: readonly Line[]): string =>
+  message.replace(/^body (\d+)(?:\.|: )?/, (_, place) => `line ${part[Number(place)]?.at}: `);

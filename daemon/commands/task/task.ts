@@ -52,9 +52,7 @@ function addChanges(task: Command, context: Context): void {
     .addHelpText('after', example('quorate task cancel 7f3c'))
     .action(async (id: string | undefined, flags: Selection, command: Command) => {
       checkSelection(id, flags);
-      await (id === undefined
-        ? cancelMany(flags, openSession(command, context))
-        : onTask(context, 'changes', cancelTask)(id, flags, command));
+      await (id === undefined ? cancelMany(flags, openSession(command, context)) : onTask(context, cancelTask)(id, flags, command));
     });
   withRetryFlags(withSelection(task.command('retry').description('requeue a dead task, or the failed ones of a batch, queue or label')))
     .addHelpText('after', example('quorate task retry --batch spring'))
@@ -67,7 +65,7 @@ function addChanges(task: Command, context: Context): void {
     .option('--no-after', 'leave out its predecessors, and so their results')
     .option('--wait', 'wait for the result; exit 1 if the task fails')
     .addHelpText('after', example('quorate task rerun fix-7'))
-    .action(onTask(context, 'changes', rerunTask));
+    .action(onTask(context, rerunTask));
 }
 
 interface RetryFlags extends Selection {
@@ -85,7 +83,7 @@ export async function retryTasks(id: string | undefined, flags: RetryFlags, comm
   checkSelection(id, flags);
   if ((id ?? flags.batch) === undefined && flags.from !== undefined) throw usageError('--from needs the id of one task, or --batch');
   if (id === undefined) await retryMany(flags, flags.state ?? ['dead', 'expired'], openSession(command, context));
-  else await onTask(context, 'changes', retryTask)(id, flags, command);
+  else await onTask(context, retryTask)(id, flags, command);
 }
 
 async function cancelTask(id: string, { http, printer }: Session): Promise<void> {
@@ -144,7 +142,7 @@ function addGraphCommands(task: Command, context: Context): void {
     .option('--limit <n>', 'tasks to draw on each side, the nearest first; the rest is counted', wholeNumber(0, 1000), 20)
     .addHelpText('after', example('quorate task tree publish-7'))
     .action(
-      onTask(context, 'reads', async (id, { http, printer, settings }, { limit }: { readonly limit: number }) => {
+      onTask(context, async (id, { http, printer, settings }, { limit }: { readonly limit: number }) => {
         const answer = await http.request('GET', `${taskPath(id)}/tree`, { query: { consistency: settings.consistency } });
         printer.value(answer, () => treeText(treeSchema.parse(answer), limit));
       }),
@@ -158,7 +156,7 @@ function addGraphCommands(task: Command, context: Context): void {
     .option(...byFlag)
     .addHelpText('after', example(`quorate task open publish-7 --gate after --reason 'read by hand'`))
     .action(
-      onTask(context, 'changes', async (id, { http, printer }, { reason, by }: { readonly reason?: string; readonly by?: string }) => {
+      onTask(context, async (id, { http, printer }, { reason, by }: { readonly reason?: string; readonly by?: string }) => {
         const body = { open: true, by: personOf(by, context.env), reason };
         const answer = await http.request('POST', `${taskPath(id)}/gates/after`, { body });
         printer.value(
@@ -258,14 +256,14 @@ function addReads(task: Command, context: Context): void {
     .description('show a task')
     .argument('<id>')
     .addHelpText('after', example('quorate task get 7f3c'))
-    .action(onTask(context, 'reads', showTask));
+    .action(onTask(context, showTask));
   addList(task, context);
   task
     .command('wait')
     .description('wait for the result of a task; exit 1 if it fails')
     .argument('<id>')
     .addHelpText('after', example('quorate task wait 7f3c --timeout 5m'))
-    .action(onTask(context, 'reads', waitFor));
+    .action(onTask(context, waitFor));
   addWatch(task, context, 'task', 'quorate task watch 7f3c');
 }
 

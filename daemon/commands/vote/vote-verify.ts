@@ -22,13 +22,17 @@ import { noteTo, visible } from '../../cli/output.ts';
 import { bytesOf } from '../../cli/payload.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { jsonSlipIn } from '../../cli/slips.ts';
+import { quoted } from '../../cli/suggestions.ts';
 import { readSettings } from '../../cli/user-file.ts';
 import { aboutCertificate, certificateFile } from '../decision.ts';
+import { isRejection } from './rejection.ts';
 import { evidenceHead, evidenceRow, evidenceSchema, expiryText } from './vote-text.ts';
 
 /** `vote verify`: works offline. */
 export function addVerify(vote: Command, context: Context): void {
-  aboutCertificate(vote.command('verify').description('check a certificate offline; exit 0 if it is valid, 7 if not'))
+  aboutCertificate(
+    vote.command('verify').description('check a certificate offline; exit 7 if it is not valid, or records a rejection or no winner'),
+  )
     .optionsGroup('Whom to trust:')
     .option('--genesis <file>', "the cluster's genesis.json, from a source you trust (default: that of the context in use)")
     .optionsGroup('What the certificate must say:')
@@ -44,7 +48,7 @@ export function addVerify(vote: Command, context: Context): void {
     .option('--kind <kind>', 'reject any other kind')
     .option('--subject <subject>', 'reject any other subject')
     .option('--payload <text>', 'reject any other payload: text, @file, or - for stdin')
-    .option('--option <option>', 'reject any other result, for example approve')
+    .option('--option <option>', 'accept only this outcome, even if it is reject')
     .optionsGroup('Whom to trust:')
     .option('--chain <file>', 'chain of epochs since the founding, written by `quorate vote epoch FILE`')
     .option('--allow-uncertified', 'accept epochs without a certificate; only for a chain from a source you trust')
@@ -64,7 +68,7 @@ export function addVerify(vote: Command, context: Context): void {
       const verdict = await verify(file, { ...flags, genesis: genesisFile(flags.genesis, session) }, context);
       const note = flags.chain === undefined ? ['members   those of the founding; later changes are known only with --chain'] : [];
       printer.value(verdict.valid ? { valid: true, ...verdict.document } : verdict, () => verdictText(verdict, note));
-      if (verdict.valid) return;
+      if (verdict.valid) return checkApproved(file, verdict.document, flags);
       const advice = verdict.objections.some(({ code }) => code === 'wrong_epoch')
         ? 'if the members have changed, run `quorate vote epoch chain.json` and add --chain chain.json'
         : 'get the certificate again, and check that the genesis is of the same cluster';
@@ -86,6 +90,20 @@ interface VerifyFlags {
   readonly promoted?: string;
   readonly atPresent?: boolean;
   readonly allowNoFaultTolerance?: boolean;
+}
+
+/** @throws CliError if an item that the user means was rejected, or has no winner. So a script stops. */
+function checkApproved(file: string, { items, options }: CertificateDocument, { subject, option, approves }: VerifyFlags): void {
+  // With these flags, the verifier has checked the outcome.
+  if ((option ?? approves) !== undefined) return;
+  const meant = items.filter((item) => subject === undefined || item.subject === subject);
+  const failed = meant.find((item) => item.result !== 'decided' || isRejection(item.option, options));
+  if (failed === undefined) return;
+  throw new CliError(
+    exitCodes.denied,
+    `${file} is valid, but no approval: the outcome of ${failed.subject} is ${decisionText(failed)}`,
+    `do not act on it; to confirm that outcome, add --option ${quoted(decisionText(failed))}`,
+  );
 }
 
 /** @throws CliError if a file can't be read or the genesis is invalid. */

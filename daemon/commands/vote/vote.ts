@@ -13,6 +13,7 @@ import { addDecisionCommands } from '../decision.ts';
 import { addWatch } from '../events.ts';
 import { needingVotes } from './fourth-voter.ts';
 import { openBallotSession, whereToCast } from './own-ballot.ts';
+import { isRejection } from './rejection.ts';
 import { ballotQuestion, castCommand, voteSchema, voteText } from './vote-text.ts';
 import { addEvidence, addVerify } from './vote-verify.ts';
 
@@ -57,14 +58,14 @@ function addOpening(vote: Command, context: Context): void {
     .option('--options <list>', 'comma-separated options (default approve,reject)', list)
     .option('--min-support <n>', 'ballots that an option needs to win (default the quorum)', wholeNumber(1, 128))
     .option('--open-for <duration>', 'time to vote (default 5s)', durationFrom('100ms', '7d'))
-    .option('--wait', 'wait for the certificate and write it to --cert')
+    .option('--wait', 'wait for the certificate and write it to --cert; exit 7 if the voters reject, or no option wins')
     .option('--cert <file>', 'where --wait writes the certificate (default cert-<first digits of the id>.json)')
-    .option('--expect <option>', 'with --wait: exit 7 unless this option wins, for example approve');
+    .option('--expect <option>', 'with --wait: exit 0 only for this outcome, even if it is reject');
   formerly(open, { 'timeout-ms': 'open-for' }).action(
     async (subject: string, { wait = false, cert, payload, expect, openFor: timeoutMs, ...flags }: OpenFlags, command: Command) => {
       const session = openSession(command, context);
       if (expect !== undefined && !wait) throw usageError('--expect needs the outcome', 'add --wait');
-      if (cert !== undefined && !wait) session.printer.note('--cert has no effect without --wait');
+      if (cert !== undefined && !wait) throw usageError('--cert needs the outcome', 'add --wait');
       const body = { subject, ...flags, timeoutMs, ...(payload === undefined ? {} : { payload: await exactTextOf(payload, context) }) };
       const opened = await needingVotes(session, session.http.request('POST', '/v1/votes', { body }));
       if (!wait) return print(opened, session);
@@ -76,10 +77,10 @@ function addOpening(vote: Command, context: Context): void {
       await writeCertificate(answer, file);
       await print(answer, session);
       session.printer.note(`The certificate is in ${file}`);
+      judge(answer, expect === undefined ? undefined : (choiceIn(expect, voteSchema.parse(answer).options) ?? expect));
       session.printer.note(
         `A tool that acts on it runs: quorate vote verify ${file} --genesis FILE --approves KIND SUBJECT --payload @FILE`,
       );
-      judge(answer, expect && (choiceIn(expect, voteSchema.parse(answer).options) ?? expect));
     },
   );
   vote
@@ -152,14 +153,16 @@ function addReading(vote: Command, context: Context): void {
     .command('get')
     .description('show a vote with its ballots and its result')
     .argument('<id>')
-    .option('--wait', 'wait for the certificate')
+    .option('--wait', 'wait for the certificate; exit 7 if the voters reject, or no option wins')
     .addHelpText('after', example('quorate vote get 5e1f --wait'))
     .action(async (id: string, { wait = false }: { readonly wait?: boolean }, command: Command) => {
       const session = openSession(command, context);
       const answer = await session.http.request('GET', pathOf(await wholeVoteId(id, session)));
       if (wait && voteSchema.parse(answer).state === 'open')
         session.printer.note(`The vote is open, and waits for ballots; \`quorate vote get ${id}\` shows those that were cast`);
-      await print(wait ? await decided(answer, session) : answer, session);
+      const latest = wait ? await decided(answer, session) : answer;
+      await print(latest, session);
+      if (wait) judge(latest, undefined);
     });
   withPages(vote.command('list').description('list votes, open ones first'))
     .addHelpText('after', example('quorate vote list --limit 10'))
@@ -212,13 +215,14 @@ export async function decided(answer: unknown, { http, settings, printer }: Sess
   return latest;
 }
 
-/** @throws CliError if no option won, or another than the expected one, so that a script stops. */
+/** @throws CliError for any outcome but the expected one, or else for a rejection or no winner. So a script stops. */
 export function judge(answer: unknown, expected: string | undefined): void {
-  const { id, state, outcome } = voteSchema.parse(answer);
+  const { id, state, outcome = '', options } = voteSchema.parse(answer);
+  if (outcome === expected) return;
   const advice = `see the ballots with \`quorate vote get ${id}\``;
-  if (state === 'no_consensus') throw new CliError(exitCodes.denied, `no option won (${outcome ?? ''})`, advice);
-  if (expected !== undefined && outcome !== expected)
-    throw new CliError(exitCodes.denied, `${outcome ?? ''} was decided, not ${expected}`, advice);
+  if (state === 'no_consensus') throw new CliError(exitCodes.denied, `no option won (${outcome})`, advice);
+  if (expected !== undefined) throw new CliError(exitCodes.denied, `${outcome} was decided, not ${expected}`, advice);
+  if (isRejection(outcome, options)) throw new CliError(exitCodes.denied, `the voters did not approve: ${outcome} was decided`, advice);
 }
 
 async function print(answer: unknown, session: Session): Promise<void> {

@@ -126,11 +126,14 @@ async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bound
   const items: ViewOf<typeof endAnswer>[] = [];
   let [weight, last] = [0, 0];
   const take: EndVisitor = (end, isRetried) => {
-    weight += weightOfEnd(end.task, scan.full);
+    const instructions = scan.full ? batchInstructions(node, end.task) : undefined;
+    weight += weightOfEnd(end.task, scan.full) + instructionsLength(instructions);
     if (weight > maxPageText && items.length > 0) return 'stop';
     last = end.position;
     // With cells, a merged page may end after any item.
-    items.push(Object.assign(endView(node, end, isRetried, scan.full), { position: node.cells && String(last) }));
+    items.push(
+      Object.assign(endView(node, end, isRetried, scan.full), instructionsView(instructions), { position: node.cells && String(last) }),
+    );
     return items.length < limit ? 'next' : 'stop';
   };
   const { cursor, gaps } = await node.history.scan(scan, take, bounds);
@@ -140,7 +143,7 @@ async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bound
 /** The last piece of a file stands for it. */
 const isListed = (record: HistoryRecord): boolean => record.kind !== 'output' && (record.kind !== 'file' || record.sha256 !== undefined);
 
-/** The prompt and schema that a batch keeps for its row. The replay of an export needs them; lists leave them out. */
+/** The prompt and schema that a batch keeps for its row. The replay of an export needs them; summaries lack them. */
 const batchInstructions = (node: NodeService, task: Task): Instructions | undefined =>
   hasInstructions(task.extras) ? undefined : instructionsOf(node.state(), task);
 

@@ -57,13 +57,16 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: scheduleBody,
     answers: { 200: scheduleAnswer },
-    handle: async ({ params: { name }, body: { task, ...schedule }, idempotencyKey, submit }) => {
+    handle: async ({ params: { name }, body, idempotencyKey, submit }) => {
+      const { task, paused, name: _name, nextAt: _nextAt, lastTask: _lastTask, ...schedule } = body;
       const tasks = [submissionFor(node, { ...task, id: node.cells === undefined ? name : `{${name}}` }, undefined, 'task.payload')];
       const nextTs = firstDate(schedule, node.logTs());
       // Earlier state versions take a repeat with a later first date for another request, and refuse it.
       const key = node.state().version < versionWith.repeatableRequests ? undefined : idempotencyKey;
       const cron = node.state().version < versionWith.openCronSteps ? withClosedSteps(schedule.cron) : schedule.cron;
-      const { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, cron, tasks, nextTs }, key));
+      let { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, cron, tasks, nextTs }, key));
+      if (paused !== undefined && paused !== scheduleNamed(node, name).paused)
+        index = resultOf(await submit({ op: 'PauseSchedule', schedule: name, paused }, key && `${key}/paused`)).index;
       return { headers: indexHeader(index), body: scheduleView(scheduleNamed(node, name)) };
     },
   }),

@@ -1,4 +1,5 @@
 import {
+  comparedAnswer,
   purgedAnswer,
   submittedAnswer,
   taskAnswer,
@@ -17,6 +18,7 @@ import {
   retryBody,
   submitQuery,
   taskHeartbeatBody,
+  taskListBody,
   taskParams,
   taskQuery,
   tasksBody,
@@ -30,13 +32,14 @@ import { versionWith } from '../../core/state-rules.ts';
 import { testOf } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxResultLength } from '../../state/bounds.ts';
+import { subjectOf } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { ordinalOf, type Task } from '../../tasks/task.ts';
 import { lacksAssignment } from '../callers.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
 import { type AnswerTo, indexHeader, type Ok, route, type Route, valueOf, type RouteContext } from '../route.ts';
 import { retryFromBase } from '../sources.ts';
-import { submitMany, submitOne, withoutIndex } from '../submitting.ts';
+import { submissionFor, submitMany, submitOne, withoutIndex } from '../submitting.ts';
 import { liveTaskView, taskRecord } from '../task-record.ts';
 import { fitting, weightOfTask } from '../views.ts';
 import { taskFileRoutes } from './task-files.ts';
@@ -63,6 +66,29 @@ export const taskRoutes = (node: NodeService): Route[] => [
         Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn);
       // An old state version drops fields, and this node may only have missed the upgrade.
       return node.state().version < versionWith.queues ? node.readPoint('linearizable', { signal }).then(send) : send();
+    },
+  }),
+  route({
+    method: 'POST',
+    path: '/v1/tasks/compare',
+    cell: 'submitTasks',
+    needs: 'submit',
+    summary: 'Compare up to 1000 tasks with those that have their ids, and submit none',
+    query: noQuery,
+    body: taskListBody,
+    answers: { 200: comparedAnswer },
+    handle: async ({ body, read, refusal }) => {
+      await read('linearizable');
+      const { tasks } = node.state();
+      const items = body.map((task, at): ViewOf<typeof comparedAnswer>['items'][number] => {
+        const command = submissionFor(node, task, undefined, `${at}.payload`);
+        const { task: id, digest } = command;
+        const denial = refusal(() => subjectOf(command));
+        if (denial !== undefined) return { id, code: denial.code, detail: denial.detail };
+        const known = tasks.get(id) ?? tasks.purged(id);
+        return { id, known: known && (known.digest === digest ? 'same' : 'other') };
+      });
+      return { body: { items } };
     },
   }),
   route({

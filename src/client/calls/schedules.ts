@@ -21,7 +21,8 @@ export interface ScheduleRecord extends Required<ScheduleSettings> {
 export const scheduleCalls = (via: Requester) => ({
   list: (options: ReadOptions = {}) => via.list<ScheduleRecord>('/v1/schedules', options),
   get: (name: string, options: ReadOptions = {}) => via.send<ScheduleRecord>('GET', `/v1/schedules/${inPath(name)}`, undefined, options),
-  set: (name: string, settings: ScheduleSettings, options: WriteOptions = {}) =>
+  /** Creates or replaces the whole schedule. To change a part, pass what `get` gave, with that part changed. */
+  set: (name: string, settings: ScheduleSettings | ScheduleRecord, options: WriteOptions = {}) =>
     via.send<ScheduleRecord>('PUT', `/v1/schedules/${inPath(name)}`, settings, options),
   /** Its dates make no task until `resume`, and are not made up for. */
   pause: (name: string, options: WriteOptions = {}) => via.send<ScheduleRecord>('POST', `/v1/schedules/${inPath(name)}/pause`, {}, options),

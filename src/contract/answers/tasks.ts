@@ -145,6 +145,12 @@ export const submittedAnswer = z.union([
   taskChangeAnswer,
   listOf(z.union([taskChangeAnswer, refusalAnswer])).describe('for an array: one item for each task, in the same order'),
 ]);
+export const comparedAnswer = listOf(
+  z.union([
+    refusalAnswer,
+    z.object({ id: text, known: z.enum(['same', 'other']).optional().describe('the task that has this id; absent if the id is free') }),
+  ]),
+);
 export const purgedAnswer = z.object({ purged: z.int() });
 export const taskHeartbeatAnswer = z.object({
   leaseMs: ms,

@@ -8,6 +8,8 @@ const { name } = requestParts;
 
 export const scheduleParams = z.strictObject({ name: name.max(maxScheduleNameLength) });
 
+const asRead = 'read-only, and accepted so that a schedule can be written back as it was read';
+
 export const scheduleBody = z.strictObject({
   cron: z.string().min(1).max(maxNameLength).describe('five fields, or six with the seconds first'),
   tz: z.string().min(1).max(maxNameLength).default('UTC'),
@@ -16,4 +18,8 @@ export const scheduleBody = z.strictObject({
     .refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule }),
   overlap: z.enum(['skip', 'queue']).default('skip'),
   missed: z.enum(['last', 'all', 'none']).default('last'),
+  paused: z.boolean().optional().describe('by default it stays as it is'),
+  name: z.string().optional().describe(asRead),
+  nextAt: z.string().nullable().optional().describe(asRead),
+  lastTask: z.string().optional().describe(asRead),
 });

@@ -123,7 +123,8 @@ export const taskBody = z.strictObject({
 } satisfies Record<ClientOption, z.ZodType> & z.ZodRawShape);
 
 const checkedTask = taskBody.refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule });
-export const tasksBody = z.union([z.array(checkedTask).max(1000), checkedTask]);
+export const taskListBody = z.array(checkedTask).max(1000);
+export const tasksBody = z.union([taskListBody, checkedTask]);
 export const submitQuery = z.strictObject({ wait: duration.optional().describe('how long to wait while the queue has no room') });
 
 export const retryBody = z
