@@ -97,6 +97,7 @@ describe('references: tables that Python, pandas, R and LibreOffice have written
       return rows;
     } catch (error) {
       const { message, next = '' } = Object(error);
+      if (next.includes('--encoding') && !flags.encoding) return await readBack(name, delimiter, { ...flags, encoding: 'windows-1252' });
       if (next.includes('--delimiter') && !flags.delimiter) return await readBack(name, delimiter, { ...flags, delimiter });
       if (next.includes('--header-line') && !flags.headerLine) return await readBack(name, delimiter, { ...flags, headerLine: 1 });
       if (next.includes('qmethod') && name.includes('table-index'))

@@ -43,22 +43,68 @@ describe('the rows of a workbook', () => {
       expect((await tableIn(await workbookWith(`<row>${cell}</row>`, strings))).rows).to.deep.equal([{ a: text }]);
     });
 
-  it('include hidden columns, with a remark that names each', async () => {
+  describe('of which the sheet hides a part', () => {
     const columns = '<col min="1" max="1" width="9"/><col min="2" max="3" hidden="true"/><col min="5" max="16384" width="0"/>';
+    const staff = () => sheetOf('Name,Salary,City,City,Age\n~Al,7,a,Oslo,8\nJo,1.234@1,b,Rome,3\n,5', '', columns);
 
-    const { rows, notes } = await tableIn(await sheetOf('Name,Salary,Bonus,City,Age\nJo,1,2,Rome,3', '', columns));
+    it('lack hidden columns and rows, which a remark names', async () => {
+      const table = await tableIn(await staff());
 
-    expect(rows[0]).to.include({ Salary: '1' });
-    expect(notes).to.deep.equal([
-      'f.xlsx: hidden columns are read like the others, so agents and models can get them: "Salary", "Bonus", "Age"',
-    ]);
+      expect(table).to.deep.include({ columns: ['Name', 'City'], rows: [{ Name: 'Jo', City: 'Rome' }], formats: undefined });
+      expect(table.cellsOf?.(table.rows[0])).to.equal(undefined);
+      expect(table.notes).to.deep.equal([
+        'f.xlsx: what the sheet hides is left out: columns "Salary", "City", "Age"; row 2; --hidden includes it',
+      ]);
+    });
+
+    it('have them on request', async () => {
+      const { rows } = await tableIn(await staff(), { hidden: true });
+
+      expect(rows.map((row) => row['Salary'])).to.deep.equal(['7', '1.23', '5']);
+    });
+
+    it('lack the cells that their format hides, also as exact values', async () => {
+      const sheet = await sheetOf('Name,Salary\nJo,900@5\nAl,secret@5');
+
+      const { rows, notes, cellsOf } = await tableIn(sheet);
+
+      expect(JSON.stringify([rows, rows.map((row) => cellsOf?.(row))])).not.to.match(/900|secret/);
+      expect(notes.join()).to.contain('left out: cells B2, B3');
+      expect((await tableIn(sheet, { hidden: true })).rows.map((row) => row['Salary'])).to.deep.equal(['900', 'secret']);
+    });
+
+    it('lack rows without height, and columns that are hidden by default', async () => {
+      const flat = await workbookWith('<row ht="0"><c><v>1</v></c></row><row><c><v>2</v></c></row>');
+      const narrow = await sheetOf('a,b\n1,2', '', '<sheetFormatPr defaultColWidth="0"/><col min="1" max="1" width="9"/>');
+
+      expect([(await tableIn(flat)).rows, (await tableIn(narrow)).rows]).to.deep.equal([[{ a: '2' }], [{ a: '1' }]]);
+    });
+
+    it('keep their header above filtered rows, and a heading that begins in a hidden column', async () => {
+      const filtered = await sheetOf('First name,Home town\n~Al,Oslo\nJo,Rome');
+      const merged = await sheetOf('Firm,2025,\n,Sales,Profit\nAcme,1,2', 'A1:A2 B1:C1', '<col min="2" max="2" hidden="1"/>');
+
+      expect((await tableIn(filtered)).rows).to.deep.equal([{ 'First name': 'Jo', 'Home town': 'Rome' }]);
+      expect((await tableIn(merged)).rows).to.deep.equal([{ Firm: 'Acme', '2025 Profit': '2' }]);
+    });
+
+    it('have a hidden header only if the user names it', async () => {
+      const sheet = await sheetOf('~key,code\nName,City\nJo,Rome');
+
+      expect((await tableIn(sheet)).columns).to.deep.equal(['Name', 'City']);
+      expect((await tableIn(sheet, { headerLine: 1 })).columns).to.deep.equal(['key', 'code']);
+    });
+
+    it('are refused if all are hidden', async () => {
+      for (const text of ['a,b\n~1,2', '~a,b\n~1,2']) expect(await refusalOf(await sheetOf(text))).to.contain('hides all its rows');
+    });
   });
 
-  it('include hidden rows and error values, with a remark', async () => {
-    const { rows, notes } = await tableIn(await workbookWith('<row hidden="1"><c t="e"><f>1/0</f><v>#DIV/0!</v></c></row>'));
+  it('include error values, with a remark', async () => {
+    const { rows, notes } = await tableIn(await workbookWith('<row><c t="e"><f>1/0</f><v>#DIV/0!</v></c></row>'));
 
     expect(rows).to.deep.equal([{ a: '#DIV/0!' }]);
-    expect(notes.join()).to.contain('hidden rows are read like the others: row 2').and.contain('#DIV/0! in A2');
+    expect(notes.join()).to.contain('#DIV/0! in A2');
   });
 
   for (const [file, why, sheet] of [

@@ -6,6 +6,7 @@ import { expect } from 'chai';
 import type { Context } from '../../../daemon/cli/context.ts';
 import { readToken } from '../../../daemon/cli/operator-token.ts';
 import { readGenesis } from '../../../daemon/node/genesis.ts';
+import { createClient } from '../../../src/client/index.ts';
 import { type LocalNode, localNode } from '../../support/api/local-node.ts';
 import { runWith } from '../../support/processes/run.ts';
 
@@ -45,8 +46,6 @@ describe('input of commands', () => {
       for (const [form, content] of Object.entries({
         'a byte-order mark': `\uFEFF${clean}`,
         'UTF-16': utf16(clean),
-        'UTF-16BE without a mark': Buffer.from(clean, 'utf16le').swap16(),
-        'Windows-1252': Buffer.from(clean.replace('€', '\u0080'), 'latin1'),
         'CR as line ends': clean.replaceAll('\n', '\r'),
         'an array': JSON.stringify(tasks, undefined, 2),
         'an object around the list': JSON.stringify({ tasks }),
@@ -84,7 +83,8 @@ describe('input of commands', () => {
         ['- type: t\n  payload: {{ name }}', 'would be read as an object'],
         ['- type: t\n  title: !urgent call', '!urgent'],
         ['['.repeat(100_000), 'limit of 128 levels'],
-        [Buffer.from('{"type":"\u00cf\u00f0\u00e8\u00e2\u00e5\u00f2"}', 'latin1'), 'an encoding other than'],
+        [Buffer.from('{"type":"t"}\n{"type":"é"}', 'latin1'), 'is not text in UTF-8: line 2 has invalid bytes'],
+        [Buffer.from('{"type":"t"}', 'utf16le'), 'line 1 has zero bytes'],
       ] as const)
         it(`refuses a file with: ${why}`, async () => {
           const { code, err } = await submit(content);
@@ -92,6 +92,44 @@ describe('input of commands', () => {
           expect(err).to.contain(why);
           expect(code).to.equal(2);
         });
+
+      for (const [label, content] of Object.entries({
+        'UTF-16BE': Buffer.from(clean, 'utf16le').swap16(),
+        cp1252: Buffer.from(clean.replace('€', '\u0080'), 'latin1'),
+        'windows-1250': Buffer.from(`\uFEFF${clean}`),
+      }))
+        it(`reads the same tasks by --encoding ${label}, unless the file has a mark`, async () => {
+          const id = randomUUID();
+          await submit(clean, id);
+
+          expect((await quorate(command, saved(content), '--id', id, '--encoding', label)).out).to.contain('submitted 0 tasks, 2 existed');
+        });
+
+      const numbered = (count: number): string[] => Array.from({ length: count }, (_, at) => `{"type":"t","payload":${at}}`);
+      for (const [change, before, after] of [
+        ['a task is added at the top', '- type: a\n- type: b', '- type: new\n- type: a\n- type: b'],
+        ['a task with an id is added above the only one', '- type: a', `- { id: x${randomUUID()}, type: new }\n- type: a`],
+        ['an array gets a first task', '[{"type":"a"}]', '[{"type":"new"},{"type":"a"}]'],
+        ['a task beyond the first request changes', numbered(510).join('\n'), numbered(512).with(505, '{"type":"new"}').join('\n')],
+      ] as const)
+        it(`submits nothing if ${change}`, async () => {
+          const id = randomUUID();
+          await submit(before, id);
+          const newest = async () => (await (await fetch(`${local.base}/v1/tasks?order=newest&limit=1`)).json()) as object;
+          const last = await newest();
+
+          const { code, err } = await submit(after, id);
+
+          expect([code, await newest()]).to.deep.equal([5, last]);
+          expect(err).to.contain('no task was submitted');
+        });
+
+      it('submits a task that is added at the end', async () => {
+        const id = randomUUID();
+        await submit('- type: a', id);
+
+        expect((await submit('- type: a\n- type: a', id)).out).to.contain('submitted 1 task, 1 existed');
+      });
 
       it('takes a fraction as people write it, with one remark', async () => {
         const { code, err } = await submit('- { type: t, payload: { temperature: 1.0 } }\n'.repeat(2));
@@ -105,7 +143,7 @@ describe('input of commands', () => {
 
         const { out, err } = await submit('{"type":"b"}\n{"type":"a"}\n{"type":"b"}\n{"type":"b"}', id);
 
-        expect(out).to.contain('submitted 1 task, 1 existed');
+        expect(out).to.equal('');
         expect(err.match(/line \d differs/g)).to.deep.equal(['line 1 differs', 'line 3 differs']);
       });
     });
@@ -176,7 +214,68 @@ describe('input of commands', () => {
     await quorate('kv put bytes', `@${saved('\uFEFFa\r\n')}`);
 
     expect((await quorate('kv get bytes')).out).to.equal('\uFEFFa\r\n');
-    expect((await quorate('secret put s', `@${saved(utf16('a'))}`)).err).to.contain('seems to be UTF-16LE');
+    expect((await quorate('secret put s', `@${saved(utf16('a'))}`)).err).to.contain('is never converted');
+  });
+
+  it('converts values, payloads and prompts by --encoding, but no argument and nothing that is signed', async () => {
+    const polish = (text: string): string => saved(Buffer.from(text.replace('Łódź', '\u00a3\u00f3d\u009f'), 'latin1'));
+    const named = (line: string, ...more: string[]) => quorate(`${line} --encoding windows-1250`, ...more);
+
+    const refused = await quorate('kv put city', `@${polish('Łódź')}`);
+    await named('kv txn --put argument=Łódź', '--put', `city=@${polish('Łódź')}`);
+    await named('task submit t --id city', '--payload', `@${polish('"Łódź"')}`, '--prompt', polish('Łódź?'));
+    await named('task submit t --id cities', '--from', polish('Łódź'), '--prompt', saved('Gdzie leży {{input}}?'));
+
+    expect(refused).to.include({ code: 2 });
+    expect(refused.err).to.contain('line 1').and.contain('save it as UTF-8').and.contain('--encoding windows-1252');
+    expect([(await json('kv get city')).value, (await json('kv get argument')).value]).to.deep.equal(['Łódź', 'Łódź']);
+    expect(await json('task get city')).to.include({ payload: 'Łódź', prompt: 'Łódź?' });
+    expect(await json('task get cities-1')).to.include({ payload: 'Łódź' });
+    expect(JSON.stringify(await json('batch get cities'))).to.contain('Gdzie leży');
+    expect((await named('vote open web', '--payload', `@${polish('Łódź')}`)).err).to.contain('never converted');
+    expect((await quorate('kv put k v --encoding klingon')).err).to.contain('Expected an encoding');
+  });
+
+  it('exports the prompt and the fields of rows by a filter, as by their ids', async () => {
+    await quorate('task submit t --id asked --prompt Rate:{{input}} --fields score:int --from', saved('a'));
+    await quorate('task cancel --batch asked');
+
+    const byFilter = JSON.parse((await quorate('history export --batch asked')).out);
+
+    expect(byFilter).to.include({ prompt: 'Rate:{{input}}' }).and.have.property('answerSchema');
+    expect(byFilter).to.deep.equal(JSON.parse((await quorate('history export asked-1')).out));
+  });
+
+  describe('a schedule that exists', () => {
+    const flags = '--tz Asia/Tokyo --type report --overlap queue --missed all --payload {"a":1} --prompt Rate:{{a}} --fields n:int --priority 0';
+
+    it('keeps what `schedule set` does not name', async () => {
+      const { nextAt: _, ...before } = await json(`schedule set kept @yearly ${flags}`);
+
+      await quorate('schedule set kept @monthly --type report');
+      await quorate('schedule set kept --title Report');
+
+      expect(await json('schedule get kept')).to.deep.include({ ...before, cron: '@monthly', task: { ...before.task, title: 'Report' } });
+      expect(await quorate('schedule set unknown @daily')).to.include({ code: 2 });
+    });
+
+    it('compares the fields of its new schema', async () => {
+      await quorate('schedule set agreed @yearly --type t --prompt Rate --race a,b --agree 2 --fields old:int');
+
+      expect((await json('schedule set agreed --fields new:int')).task.agreeOn).to.deep.equal(['new']);
+    });
+
+    it('is written back as it was read, also under another name', async () => {
+      const client = createClient({ endpoints: [local.base] });
+      await quorate(`schedule set read @yearly ${flags}`);
+      await quorate('schedule pause read');
+      const read = await client.schedules.get('read');
+
+      const written = [await client.schedules.set('read', { ...read, missed: 'none' }), await client.schedules.set('copy', read)];
+      client.close();
+
+      expect(written).to.deep.equal([{ ...read, missed: 'none' }, { ...read, name: 'copy' }]);
+    });
   });
 
   it('takes the settings of a queue as people type them', async () => {
@@ -221,22 +320,36 @@ describe('input of commands', () => {
     expect((await quorate('task submit t --at 2020-01-01')).err).to.contain('is in the past');
   });
 
-  it('takes the unique beginning of an id', async () => {
-    await quorate('task submit t --id 7f3cxa01 --approval person');
+  it('takes the unique beginning of a drawn id', async () => {
+    const { id: drawn } = await json('task submit t --approval person');
+    const short = drawn.slice(0, 12);
 
     for (const line of ['task get', 'task tree', 'task output', 'dlq get', 'explain task', 'approve', 'task cancel', 'dlq retry']) {
-      const { code, err } = await quorate(line, '7f3cx');
-      expect([code, err.split('\n')[0]], line).to.deep.equal([0, '7f3cx stands for task 7f3cxa01']);
+      const { code, err } = await quorate(line, short);
+      expect([code, err.split('\n')[0]], line).to.deep.equal([0, `${short} stands for task ${drawn}`]);
     }
     const { id } = await json('task submit t');
     await quorate(`task submit t --id later --after ${id.slice(0, 12)}`);
     expect((await json('task get later')).after).to.deep.equal([id]);
   });
 
-  it('cancels no task whose id only begins like that of another', async () => {
-    for (const id of ['job-10', 'deploy-prod', 'sameaa', 'samebb']) await quorate(`task submit t --id ${id}`);
+  it('takes no beginning of a chosen id, and suggests the whole one', async () => {
+    for (const [short, id] of [['deploy', 'deployment-prod'], ['build', 'build-docs'], ['job-1', 'job-10'], ['facade', 'facade1234']] as const) {
+      await quorate(`task submit t --id ${id} --approval person`);
 
-    for (const id of ['job-1', 'deploy', 'same']) expect((await quorate('task cancel', id)).err).to.contain('ambiguous');
+      for (const line of ['approve', 'task wait', 'task get', 'task cancel', 'task rerun', 'history get', 'answer']) {
+        const { code, err } = await quorate(line, short);
+        expect([code, err.includes(`did you mean ${id}?`)], `${line} ${short}`).to.deep.equal([3, true]);
+      }
+      expect((await quorate('task submit t --after', short)).code).to.equal(3);
+      expect((await json(`task get ${id}`)).state).to.equal('blocked');
+    }
+  });
+
+  it('takes no beginning that two drawn ids share', async () => {
+    for (const digit of ['0', '1']) await quorate(`task submit t --id ${'abcdef012345'.padEnd(32, digit)}`);
+
+    expect((await quorate('task cancel abcdef012345')).err).to.contain('ambiguous');
   });
 
   it('knows `kv del` and `kv get --prefix`', async () => {

@@ -5,7 +5,8 @@ import { withListFile } from '../../../../daemon/commands/batch/input/list-file.
 import { type InputFlags, payloadsIn } from '../../../../daemon/commands/batch/input/payloads.ts';
 
 function read(content: string | Buffer, name = 'list.csv', flags: InputFlags = {}, notes: string[] = []) {
-  return withListFile('-', bareContext({ out: () => {}, err: () => {}, readStdin: async () => content }), async (file) => {
+  const context = bareContext({ out: () => {}, err: () => {}, readStdin: async () => content, encoding: () => flags.encoding });
+  return withListFile('-', context, async (file) => {
     const list = await payloadsIn({ ...file, name }, flags, (text) => notes.push(text));
     const rows: unknown[] = [];
     for await (const payload of list.payloads) rows.push(payload);
@@ -27,7 +28,6 @@ describe('the payloads of a file', () => {
   for (const [form, content, name] of [
     ['a byte-order mark and CRLF', `\uFEFF${ending('\r\n')}`],
     ['CR as line ends', ending('\r')],
-    ['Windows-1252', Buffer.from(clean.replace('€', '\u0080'), 'latin1')],
     ['semicolons and decimal commas', semicolons],
     ['sep=', `sep=;\n${semicolons}`],
     ['tabs', semicolons.replaceAll(';', '\t'), 'list.tsv'],
@@ -63,6 +63,11 @@ describe('the payloads of a file', () => {
     ['"a","b"\n"1","x",\n', 'list.csv', [{ a: '1', b: 'x' }]],
     ['"","a","b"\n"Fiat",1,2\n', 'list.csv', [{ '': 'Fiat', a: '1', b: '2' }]],
     ['"a" "b"\n"1" "x y" 2\n', 'list.csv', [{ '': '1', a: 'x y', b: '2' }]],
+    ['"mpg"\t"cyl"\n"Mazda"\t21\t6\n', 'list.tsv', [{ '': 'Mazda', mpg: '21', cyl: '6' }]],
+    ['"mpg"\t"cyl"\n"Mazda"\t21\t6\n', 'stdin', [{ '': 'Mazda', mpg: '21', cyl: '6' }]],
+    ['"mpg" "cyl"\n"Mazda RX4" NA 6\n', 'list.csv', [{ '': 'Mazda RX4', mpg: 'NA', cyl: '6' }]],
+    ['"mpg"\n"Mazda" 21\n', 'list.csv', [{ '': 'Mazda', mpg: '21' }]],
+    ['"Customers"\n"name","age"\n"Jo",7', 'list.csv', [{ name: 'Jo', age: '7' }]],
     ['Our customers\nname,city\nAcme,Boston', 'list.csv', [{ name: 'Acme', city: 'Boston' }]],
     ['Customers\nname,age\nJo,7', 'list.csv', [{ name: 'Jo', age: '7' }]],
     ['[1]\n[2]\n', 'list.jsonl', [[1], [2]]],
@@ -86,10 +91,26 @@ describe('the payloads of a file', () => {
     }
   });
 
-  it('have French typography in Windows-1252', async () => {
-    const found = await read(Buffer.from('avis\n«\u00A0bien situé\u0085\u00A0»\n', 'latin1'));
+  for (const [encoding, hex, name] of [
+    ['windows-1250', 'a3f3649f', 'Łódź'],
+    ['windows-1252', '9380859e94', '“€…ž”'],
+    ['shift_jis', '938c8b9e955c', '東京表'],
+    ['gbk', 'b1b1bea9', '北京'],
+  ] as const)
+    it(`are read in ${encoding} if the user names it`, async () => {
+      const bytes = Buffer.concat([Buffer.from('id,name\n1,'), Buffer.from(hex, 'hex')]);
 
-    expect(found.rows).to.deep.equal([{ avis: '«\u00A0bien situé…\u00A0»' }]);
+      expect((await read(bytes, 'list.csv', { encoding })).rows).to.deep.equal([{ id: '1', name }]);
+    });
+
+  it('are read in UTF-16 without a mark if the user names it', async () => {
+    expect((await read(Buffer.from(clean, 'utf16le'), 'list.csv', { encoding: 'utf-16le' })).rows).to.deep.equal(rows);
+  });
+
+  it("have the names of R's rows below the header that the user names", async () => {
+    const found = await read('"city"\t"land"\n"Jo"\t"Rome"\t"Italy"\n', 'list.tsv', { headerLine: 1 });
+
+    expect(found.rows).to.deep.equal([{ '': 'Jo', city: 'Rome', land: 'Italy' }]);
   });
 
   it('are one column if the user names a header of one cell', async () => {
@@ -127,7 +148,10 @@ describe('the payloads of a file', () => {
     ['PK\u0003\u0004', 'a damaged workbook'],
     [Buffer.from('d0cf11e0a1b11ae1', 'hex'), 'a workbook (xls)'],
     ['a\0\0\0', 'is not text'],
-    [Buffer.from('a\n\u00cf\u00f0\u00e8\u00e2\u00e5\u00f2', 'latin1'), 'an encoding other than'],
+    [Buffer.from('name,city\r\n\u00a3ukasz,\u00a3\u00f3d\u009f', 'latin1'), 'is not text in UTF-8: line 2 has invalid bytes'],
+    [Buffer.concat([Buffer.from('é\uFFFD\n'.repeat(20_000)), Buffer.of(0xe9, 0x0a)]), 'line 20001 has invalid bytes'],
+    [Buffer.from('a\rb\ré').subarray(0, -1), 'line 3 has invalid bytes'],
+    [utf16('a\nb\n\uD800c'), 'is not text in UTF-16LE: line 3'],
     ['a;b,c\n1;2,3', 'delimiter may be "," or ";"'],
     ['Name, first\nJo\nAl', 'may have one column or several'],
     ['Price\n1,5\n2,5', 'header may be line 1 or line 2'],
@@ -168,12 +192,30 @@ describe('the payloads of a Markdown list', () => {
     'no-break spaces': clean.replaceAll('- [ ] ', '-\u00a0[\u00a0]\u00a0'),
     'a margin': clean.replaceAll(/^/gm, '  '),
     'no checkboxes': clean.replaceAll('[ ] ', '').replace('[x] Done, at last', '~~Done~~'),
-    'an introduction and sections': clean.replace('\n\n', '\n\nBe careful.\n\n').replace('- [ ] Ren', '\n---\n\nBackend:\n- [ ] Ren'),
+    'an introduction and a rule': clean.replace('\n\n', '\n\nBe careful.\n\n').replace('- [ ] Ren', '\n---\n\n- [ ] Ren'),
     'front matter, a comment and an empty item': `---\ntags:\n- todo\n---\n${clean}<!--\n- [ ] Later\n-->\n- [ ]\n`,
   }))
     it(`are its open items with ${form}`, async () => {
       for (const name of ['changes.md', 'changes.txt', 'stdin']) expect((await read(content, name)).rows, name).to.deep.equal(rows);
     });
+
+  for (const [form, content] of Object.entries({
+    'sections below a title': '# Tonight\n\n## Backend\n- wait\n\n## Frontend ##\n- wait',
+    'top headings': '# Backend\n- wait\n# Frontend\n- wait',
+    underlines: 'Backend\n---\n- wait\n\nFrontend\n---\n- wait',
+    labels: '# Tonight\nBackend:\n- wait\nFrontend:\n- wait',
+    'bold labels': '**Backend:**\n\n- wait\n\n**Frontend**\n- wait',
+    'plain labels': 'Backend\n\n- wait\n\nFrontend\n- wait',
+  }))
+    it(`have their headings with ${form}`, async () => {
+      expect((await read(content, 'changes.md')).rows).to.deep.equal(['Backend: wait', 'Frontend: wait']);
+    });
+
+  it('have all headings above them', async () => {
+    const { rows: found } = await read('- a\n## Shop\n### API\n- b\n### UI\n- c\n## Blog\n- d\n-', 'changes.md');
+
+    expect(found).to.deep.equal(['a', 'Shop > API: b', 'Shop > UI: c', 'Blog: d']);
+  });
 
   it('keep their code, whether it is indented or not', async () => {
     const code = '```make\n# all\n\n- [x] no item\n\tcc a.c\n```';

@@ -60,6 +60,26 @@ describe('daemon: vote verify', () => {
     expect(err).to.match(/^quorate: vote verify: [^\n]*cert\.json is not valid — do not act on it[^\n]*\n$/);
   });
 
+  it('ends with 7 for a rejection, unless --option names it', async () => {
+    const rejection = certificateFile(electorate.certificate({ proposal, outcome: [1] }));
+
+    const { code, out, err } = await verify(rejection);
+
+    expect([code, out.split('\n')[1]]).to.deep.equal([7, 'deploy:web: reject']);
+    expect(err).to.contain('is valid, but no approval').and.contain('--option reject');
+    expect(await verify(rejection, '--subject', 'deploy:web', '-o', 'json')).to.include({ code: 7 });
+    expect(await verify(rejection, '--option', 'reject')).to.include({ code: 0 });
+  });
+
+  it('ends with 0 for an approved subject beside a rejected one only if --subject names it', async () => {
+    const items = ['web', 'api'].map((subject) => ({ subject, payloadDigest: digest('0'.repeat(64)) }));
+    const mixed = certificateFile(electorate.certificate({ proposal: electorate.proposal({ items }), outcome: [0, 1] }));
+
+    const ended = [await verify(mixed), await verify(mixed, '--subject', 'api'), await verify(mixed, '--subject', 'web')];
+
+    expect(ended.map(({ code }) => code)).to.deep.equal([7, 7, 0]);
+  });
+
   it('answers in JSON for scripts', async () => {
     const good = await verify(certificateFile(), '-o', 'json');
     const bad = await verify(file('cert.json', '{}'), '-o', 'json');

@@ -77,3 +77,31 @@ describe('daemon: lists of votes', () => {
     expect(decisions.err).to.contain('--cursor 9');
   });
 });
+
+describe('daemon: the wait for a vote', () => {
+  for (const [options, outcome, code, expected] of [
+    ['approve,reject', 'approve', 0],
+    ['approve,reject', 'reject', 7],
+    ['approve,reject', 'reject', 0, 'reject'],
+    ['approve,reject', 'split', 7],
+    ['approve,reject', 'expired', 0, 'expired'],
+    ['approve,later', 'later', 7],
+    ['yes,no', 'no', 7],
+    ['ship,reject', 'reject', 7],
+    ['blue,green', 'green', 0],
+    ['blue,green', 'green', 7, 'blue'],
+  ] as const)
+    it(`exits with ${code} for ${outcome} among ${options}${expected === undefined ? '' : `, if ${expected} is expected`}`, async () => {
+      const state = options.includes(outcome) ? 'decided' : 'no_consensus';
+      const ended = { ...vote, state, options: options.split(','), outcome, certificate: {} };
+      const node = await fakeNode({ 'POST /v1/votes': [201, ended], [`GET /v1/votes/${vote.id}`]: [200, ended] });
+      const codeOf = async (...args: string[]): Promise<number> => (await runWith({}, 'vote', ...args, '-o', 'json', ...node.at)).code;
+
+      const opened = await codeOf('open', 'web', '--wait', '--cert', '/dev/null', ...(expected === undefined ? [] : ['--expect', expected]));
+      const awaited = expected === undefined ? await codeOf('get', vote.id, '--wait') : code;
+      const shown = await codeOf('get', vote.id);
+      await node.stop();
+
+      expect([opened, awaited, shown]).to.deep.equal([code, code, 0]);
+    });
+});
