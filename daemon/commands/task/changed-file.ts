@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { CliError, exitCodes } from '../../cli/errors.ts';
+import { adviceOf, CliError, exitCodes } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
 import type { Item } from '../../cli/json-items.ts';
 import type { Session } from '../../cli/session.ts';
 import { count } from '../explain/explanations.ts';
-import { type FileTask, idOfPlace, partsOf, taskOf, withLines } from './task-file.ts';
+import { idOfPlace, type Line, lineOf, partsOf, withLines } from './task-file.ts';
 
 // A task without an id gets one from its place in the file. If such a task moves, it would be submitted again. So a
 // file is compared with the cluster before any of its tasks is sent.
@@ -15,45 +15,53 @@ const answerSchema = z.object({ items: z.array(z.object({ known: z.string().opti
 const maxNamed = 10;
 
 /** A task to compare: under its own id, or under that of a place from which it may have moved. */
-interface Probe {
-  readonly at: number;
-  readonly task: FileTask;
+interface Probe extends Line {
   readonly is: 'own' | 'earlier';
 }
 
 function* probesOf(items: Iterable<Item>, prefix: string): Generator<Probe> {
   let last = 0;
   for (const item of items) {
-    const task = taskOf(item, prefix);
-    if (task.id === idOfPlace(prefix, item.place)) {
-      // The places above it are empty, or have tasks with ids of their own.
-      while (++last < item.place) yield { at: item.line, task: { ...task, id: idOfPlace(prefix, last) }, is: 'earlier' };
+    const line = lineOf(item, prefix);
+    const { task, place } = line;
+    if (task.id === idOfPlace(prefix, place)) {
+      // These places are empty, or their tasks have ids of their own. Under a free id, a past start would be refused.
+      if (task['startAt'] === undefined)
+        for (let earlier = last + 1; earlier < place; earlier++)
+          yield { ...line, task: { ...task, id: idOfPlace(prefix, earlier) }, is: 'earlier' };
+      last = place;
     }
-    yield { at: item.line, task, is: 'own' };
+    yield { ...line, is: 'own' };
   }
 }
 
-async function differencesIn(items: Iterable<Item>, prefix: string, { http }: Session): Promise<readonly string[]> {
+/** Says for each task whether the `same` or an `other` one has its id. @throws CliError if one is not valid. */
+async function compared(part: readonly Line[], { http }: Session): Promise<readonly (string | undefined)[]> {
+  try {
+    const answer = await http.request('POST', '/v1/tasks/compare', { body: part.map(({ task }) => task), isRepeatable: true });
+    return answerSchema.parse(answer).items.map(({ known }) => known);
+  } catch (error) {
+    // A node of an earlier release can't compare. It still rejects each task that differs.
+    if (error instanceof ApiError && (error.status === 404 || error.status === 405)) return [];
+    if (!(error instanceof CliError)) throw error;
+    const next = error.exitCode === exitCodes.timeout ? adviceOf('timeout') : error.next;
+    throw new CliError(error.exitCode, `${withLines(error.message, part)}; no task was submitted`, next);
+  }
+}
+
+async function differencesIn(items: Iterable<Item>, prefix: string, session: Session): Promise<readonly string[]> {
   const differences: string[] = [];
   let earlierId: string | undefined;
   for (const part of partsOf(probesOf(items, prefix))) {
-    const answer = await http
-      .request('POST', '/v1/tasks/compare', { body: part.map(({ task }) => task), isRepeatable: true })
-      .catch((error: unknown) => {
-        // A node of an earlier release can't compare. It still rejects each task that differs.
-        if (error instanceof ApiError && (error.status === 404 || error.status === 405)) return { items: [] };
-        throw error instanceof CliError
-          ? new CliError(error.exitCode, `${withLines(error.message, part)}; no task was submitted`, error.next)
-          : error;
-      });
-    const answers = answerSchema.parse(answer).items;
-    for (const [place, { at, task, is }] of part.entries()) {
-      const known = answers[place]?.known;
-      if (is === 'earlier' && known === 'same') earlierId = task.id;
-      if (is === 'earlier') continue;
+    const answers = await compared(part, session);
+    for (const [index, { at, task, is }] of part.entries()) {
+      const known = answers[index];
+      if (is === 'earlier') {
+        if (known === 'same') earlierId = task.id;
+        continue;
+      }
       if (known === 'other') differences.push(`line ${at} differs: the task id ${task.id} stands for another task`);
-      else if (known === undefined && earlierId !== undefined && task.id.startsWith(`${prefix}-`))
-        differences.push(`line ${at} has moved: it was submitted as ${earlierId}`);
+      if (known === undefined && earlierId !== undefined) differences.push(`line ${at} has moved: it was submitted as ${earlierId}`);
       earlierId = undefined;
     }
   }
@@ -67,7 +75,7 @@ export async function checkUnchanged(items: Iterable<Item>, prefix: string, sess
   for (const difference of differences.slice(0, maxNamed)) session.printer.note(difference);
   throw new CliError(
     exitCodes.conflict,
-    `the file has changed in ${count(differences.length, 'task')} since it was submitted; no task was submitted`,
-    'keep each submitted task as it was and in its place, and add new ones at the end; or put the new tasks into a file with another --id',
+    `the file conflicts with ${count(differences.length, 'earlier task')}; no task was submitted`,
+    'keep each submitted task as it was and in its place, and add new ones at the end; or give the new and changed tasks other ids',
   );
 }

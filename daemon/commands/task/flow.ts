@@ -17,7 +17,7 @@ import { submittedText } from '../batch/progress.ts';
 import { count } from '../explain/explanations.ts';
 import { checkUnchanged } from './changed-file.ts';
 import { againWith, refusalText } from './submit-many.ts';
-import { type FileTask, taskList, taskOf } from './task-file.ts';
+import { type FileTask, lineOf, taskList, taskOf, withLines } from './task-file.ts';
 import { traceHeaders } from './task-flags.ts';
 
 /** Limit of the tasks of one request. */
@@ -47,7 +47,12 @@ export function addFlowCommands(program: Command, context: Context): void {
     .addHelpText('after', example('quorate flow submit plan.yaml'))
     .action(async (file: string, { id = randomUUID().replaceAll('-', '') }: { readonly id?: string }, command: Command) => {
       const session = openSession(command, context);
-      await submitFlow(await readList(file, taskList, context), id, session);
+      const items = await readList(file, taskList, context);
+      await submitFlow(
+        items.map((item, at) => ({ ...item, place: at + 1 })),
+        id,
+        session,
+      );
     });
 }
 
@@ -56,7 +61,7 @@ function tasksOf(items: readonly Item[], prefix: string, note: (text: string) =>
   if (items.length === 0) throw usageError('the flow has no tasks', 'write for example `- { id: first, type: plan }`');
   if (items.length > maxTasks)
     throw usageError(`the flow has ${items.length} tasks; the limit is ${maxTasks}`, 'split it: `after` may name tasks of an earlier flow');
-  const tasks = items.map((item, at) => taskOf({ ...item, place: at + 1 }, prefix, note));
+  const tasks = items.map((item) => taskOf(item, prefix, note));
   const places = new Map(tasks.map(({ id }, at) => [id, at]));
   for (const [at, { id, after = [] }] of tasks.entries()) {
     const last = places.get(id) ?? at;
@@ -74,20 +79,15 @@ const againByPlace = (prefix: string): string => `${againWith(prefix)} if each k
 async function submitFlow(written: readonly Item[], prefix: string, session: Session): Promise<void> {
   const { http, printer, context } = session;
   const tasks = tasksOf(written, prefix, (text) => printer.note(text));
-  await checkUnchanged(
-    written.map((item, at) => ({ ...item, place: at + 1 })),
-    prefix,
-    session,
-  );
+  await checkUnchanged(written, prefix, session);
   const source = await sourceOfCommand(context);
   const request = { body: tasks, headers: { ...traceHeaders(context), ...sourceHeaders(source) }, isRepeatable: true };
   const answer = await http.request('POST', '/v1/tasks', request).catch((error: unknown) => {
     if (!(error instanceof CliError)) throw error;
     if (error.exitCode === exitCodes.timeout || error.exitCode === exitCodes.interrupted) throw withStep(error, againByPlace(prefix));
-    // The node names a field by the task's place in the request.
-    const why = error.message.replace(
-      /^body (\d+)(?:\.|: )?/,
-      (_, at) => `line ${written[Number(at)]?.line}: task ${Number(at) + 1} (${tasks[Number(at)]?.id}): `,
+    const why = withLines(
+      error.message,
+      written.map((item) => lineOf(item, prefix)),
     );
     throw new CliError(error.exitCode, `${why}; no task was submitted`, error.next);
   });

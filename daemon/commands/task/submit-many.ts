@@ -9,7 +9,7 @@ import type { Session } from '../../cli/session.ts';
 import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { bar, submittedText } from '../batch/progress.ts';
 import { checkUnchanged } from './changed-file.ts';
-import { partsOf, taskList, taskOf, withLines } from './task-file.ts';
+import { lineOf, partsOf, taskList, taskOf, withLines } from './task-file.ts';
 import { traceHeaders } from './task-flags.ts';
 
 /** Remarks on a file that are printed. */
@@ -56,7 +56,7 @@ export async function submitMany(items: Iterable<Item>, id: string, session: Ses
     for (const item of answers) printer.line(JSON.stringify(item));
     for (const refusal of refusals) printer.note(refusal);
   };
-  for (const part of partsOf(Iterator.from(items).map((item) => ({ at: item.line, task: taskOf(item, id) })))) {
+  for (const part of partsOf(Iterator.from(items).map((item) => lineOf(item, id)))) {
     const body = part.map(({ task }) => task);
     const answer = await http.request('POST', '/v1/tasks', { body, headers, isRepeatable: true }).catch((error: unknown) => {
       if (context.stderrIsTerminal) context.err('\n');

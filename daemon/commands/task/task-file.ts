@@ -99,11 +99,14 @@ export function taskOf({ line, place, value }: Item, prefix: string, note: (text
   return data;
 }
 
-/** A task, and the number of its line in the file. */
+/** A task, with the number of its line and its place in the file. */
 export interface Line {
   readonly at: number;
+  readonly place: number;
   readonly task: FileTask;
 }
+
+export const lineOf = (item: Item, prefix: string): Line => ({ at: item.line, place: item.place, task: taskOf(item, prefix) });
 
 /** Limits of one request. The API accepts 1 MiB. */
 const maxPart = 500;
@@ -128,4 +131,7 @@ export function* partsOf<T extends Line>(lines: Iterable<T>): Generator<T[]> {
 
 /** Names the line in a node's message, which names a field by the task's place in the part. */
 export const withLines = (message: string, part: readonly Line[]): string =>
-  message.replace(/^body (\d+)(?:\.|: )?/, (_, place) => `line ${part[Number(place)]?.at}: `);
+  message.replace(/^body (\d+)(?:\.|: )?/, (whole, index) => {
+    const line = part[Number(index)];
+    return line === undefined ? whole : `line ${line.at}: task ${line.place} (${line.task.id}): `;
+  });

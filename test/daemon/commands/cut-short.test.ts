@@ -162,7 +162,9 @@ describe('dlq retry of many tasks @slow', () => {
 
 describe('task submit --from @slow', () => {
   it('names the lines whose outcome is unknown if no answer comes', async () => {
-    const { err } = await against(() => 'hang', 'task', 'submit', '--from', '-', '--timeout', '300ms');
+    const answer = (asked: string): Answer => (asked === 'POST /v1/tasks' ? 'hang' : [200, { items: [] }]);
+
+    const { err } = await against(answer, 'task', 'submit', '--from', '-', '--timeout', '300ms');
 
     expect(err).to.contain('perhaps those of lines 1 to 1');
   });

@@ -224,7 +224,7 @@ describe('input of commands', () => {
     const refused = await quorate('kv put city', `@${polish('Łódź')}`);
     await named('kv txn --put argument=Łódź', '--put', `city=@${polish('Łódź')}`);
     await named('task submit t --id city', '--payload', `@${polish('"Łódź"')}`, '--prompt', polish('Łódź?'));
-    await named('task submit t --id cities', '--from', polish('Łódź'), '--prompt', saved('Gdzie leży {{input}}?'));
+    await named('task submit t --id cities', '--from', polish('Łódź'), '--prompt', saved('Gdzie leży {{payload}}?'));
 
     expect(refused).to.include({ code: 2 });
     expect(refused.err).to.contain('line 1').and.contain('save it as UTF-8').and.contain('--encoding windows-1252');
@@ -237,17 +237,18 @@ describe('input of commands', () => {
   });
 
   it('exports the prompt and the fields of rows by a filter, as by their ids', async () => {
-    await quorate('task submit t --id asked --prompt Rate:{{input}} --fields score:int --from', saved('a'));
+    await quorate('task submit t --id asked --prompt Rate:{{payload}} --fields score:int --from', saved('a'));
     await quorate('task cancel --batch asked');
 
     const byFilter = JSON.parse((await quorate('history export --batch asked')).out);
 
-    expect(byFilter).to.include({ prompt: 'Rate:{{input}}' }).and.have.property('answerSchema');
+    expect(byFilter).to.include({ prompt: 'Rate:{{payload}}' }).and.have.property('answerSchema');
     expect(byFilter).to.deep.equal(JSON.parse((await quorate('history export asked-1')).out));
   });
 
   describe('a schedule that exists', () => {
-    const flags = '--tz Asia/Tokyo --type report --overlap queue --missed all --payload {"a":1} --prompt Rate:{{a}} --fields n:int --priority 0';
+    const flags =
+      '--tz Asia/Tokyo --type report --overlap queue --missed all --payload {"a":1} --prompt Rate:{{a}} --fields n:int --priority 0';
 
     it('keeps what `schedule set` does not name', async () => {
       const { nextAt: _, ...before } = await json(`schedule set kept @yearly ${flags}`);
@@ -274,7 +275,10 @@ describe('input of commands', () => {
       const written = [await client.schedules.set('read', { ...read, missed: 'none' }), await client.schedules.set('copy', read)];
       client.close();
 
-      expect(written).to.deep.equal([{ ...read, missed: 'none' }, { ...read, name: 'copy' }]);
+      expect(written).to.deep.equal([
+        { ...read, missed: 'none' },
+        { ...read, name: 'copy' },
+      ]);
     });
   });
 
@@ -334,7 +338,12 @@ describe('input of commands', () => {
   });
 
   it('takes no beginning of a chosen id, and suggests the whole one', async () => {
-    for (const [short, id] of [['deploy', 'deployment-prod'], ['build', 'build-docs'], ['job-1', 'job-10'], ['facade', 'facade1234']] as const) {
+    for (const [short, id] of [
+      ['deploy', 'deployment-prod'],
+      ['build', 'build-docs'],
+      ['job-1', 'job-10'],
+      ['facade', 'facade1234'],
+    ] as const) {
       await quorate(`task submit t --id ${id} --approval person`);
 
       for (const line of ['approve', 'task wait', 'task get', 'task cancel', 'task rerun', 'history get', 'answer']) {

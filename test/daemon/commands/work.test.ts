@@ -207,13 +207,13 @@ describe('work: commands', () => {
       expect(await json('queue get narrow')).to.include({ waiting: 3 });
     });
 
-    it('advises new ids only for the rejected tasks if others were accepted', async () => {
+    it('submits no task if another task has the id of one', async () => {
       await ok('task submit other --id taken');
 
       const { code, err } = await piped('[{ id: fresh, type: t }, { id: taken, type: t }]', 'flow submit -');
 
-      expect(code).to.equal(5);
-      expect(err).to.contain('give new ids only to the rejected tasks, such as taken');
+      expect([code, (await quorate('task get fresh')).code]).to.deep.equal([5, 3]);
+      expect(err).to.contain('the task id taken stands for another task');
     });
 
     it('draws a graph, and counts what it leaves out', async () => {

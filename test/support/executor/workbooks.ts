@@ -47,9 +47,13 @@ export function sheetOf(text: string, merges = '', columns = ''): Promise<Buffer
   const cellOf = (cell: string): string => {
     const [, number, style = 0] = /^(-?[\d.]+)(?:@(\d))?$/.exec(cell) ?? [];
     if (number !== undefined) return `<c s="${style}"><v>${number}</v></c>`;
-    return cell === 'TRUE' ? '<c t="b"><v>1</v></c>' : `<c t="str" s="${/@(\d)$/.exec(cell)?.[1] ?? 0}"><v>${cell.replaceAll(/^'|@\d$/g, '')}</v></c>`;
+    return cell === 'TRUE'
+      ? '<c t="b"><v>1</v></c>'
+      : `<c t="str" s="${/@(\d)$/.exec(cell)?.[1] ?? 0}"><v>${cell.replaceAll(/^'|@\d$/g, '')}</v></c>`;
   };
-  const rows = text.split('\n').map((line) => `<row hidden="${line.startsWith('~')}">${line.replace(/^~/, '').split(',').map(cellOf).join('')}</row>`);
+  const rows = text
+    .split('\n')
+    .map((line) => `<row hidden="${line.startsWith('~')}">${line.replace(/^~/, '').split(',').map(cellOf).join('')}</row>`);
   const merged = merges.split(' ').map((ref) => `<mergeCell ref="${ref}"/>`);
   const patterns = formats.map((code, at) => `<numFmt numFmtId="${200 + at}" formatCode="${code}"/>`);
   const styles = formats.map((_, at) => `<xf numFmtId="${200 + at}"/>`);

@@ -97,7 +97,14 @@ describe('daemon: the wait for a vote', () => {
       const node = await fakeNode({ 'POST /v1/votes': [201, ended], [`GET /v1/votes/${vote.id}`]: [200, ended] });
       const codeOf = async (...args: string[]): Promise<number> => (await runWith({}, 'vote', ...args, '-o', 'json', ...node.at)).code;
 
-      const opened = await codeOf('open', 'web', '--wait', '--cert', '/dev/null', ...(expected === undefined ? [] : ['--expect', expected]));
+      const opened = await codeOf(
+        'open',
+        'web',
+        '--wait',
+        '--cert',
+        '/dev/null',
+        ...(expected === undefined ? [] : ['--expect', expected]),
+      );
       const awaited = expected === undefined ? await codeOf('get', vote.id, '--wait') : code;
       const shown = await codeOf('get', vote.id);
       await node.stop();
