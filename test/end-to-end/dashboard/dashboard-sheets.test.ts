@@ -5,6 +5,7 @@ import type { Browser } from 'playwright-core';
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../../src/client/index.ts';
 import { startBrowser } from '../../support/dashboard/browser.ts';
 import { Tab } from '../../support/dashboard/dashboard-tab.ts';
+import { sheetOf } from '../../support/executor/workbooks.ts';
 import { until } from '../../support/polling.ts';
 import { servedCommand } from '../../support/processes/executable.ts';
 import { ProcessCluster } from '../../support/processes/process-cluster.ts';
@@ -161,9 +162,30 @@ describe('end to end: a spreadsheet in the dashboard, with answers by agreement'
     await tab.sees('Preview of row 1 of 260', '001 -3.5% 7 by small, medium');
   });
 
+  it('guesses no encoding, and reads the one that a person chooses', async () => {
+    await drop('towns.csv', Buffer.from('name,town\nJo,\u00a3\u00f3d\u009f\n', 'latin1'));
+    await tab.sees('line 2 has invalid bytes; save it as UTF-8, or choose its encoding');
+
+    await tab.page.getByRole('combobox', { name: 'encoding' }).selectOption('windows-1250');
+    await fill('Prompt', 'In {{town}}');
+
+    await tab.sees('In Łódź');
+  });
+
+  it('leaves out what a sheet hides, unless a person includes it', async () => {
+    await drop('staff.xlsx', await sheetOf('Name,Salary\nJo,900\n~Al,800', '', '<col min="2" max="2" hidden="1"/>'));
+    await fill('Prompt', '{{payload}}');
+    await tab.sees('left out: column "Salary"; row 3', 'Preview of row 1 of 1');
+    expect(await tab.page.locator('.draft').innerText()).not.to.match(/Salary|900/);
+
+    await tab.page.getByRole('checkbox', { name: 'hidden cells' }).check();
+
+    await tab.sees('Preview of row 1 of 2', '900');
+  });
+
   it('asks for the sheet of a workbook, and says why no row of its batch runs', async () => {
     await drop('sheets.xlsx', readFileSync(new URL('../../../../test/fixtures/workbooks/sheets.xlsx', import.meta.url)));
-    await tab.page.getByRole('combobox').selectOption({ index: 1 });
+    await tab.page.getByRole('combobox', { name: 'sheet' }).selectOption({ index: 1 });
     await fill('Prompt', 'Rate this');
     await fill('Models, with commas', 'huge');
     await fill('How many must agree', '');
