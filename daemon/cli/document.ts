@@ -1,4 +1,4 @@
-import { type Document, isMap, isNode, isSeq } from 'yaml';
+import { type Document, isMap, isNode, isSeq, visit } from 'yaml';
 import { InexactJson } from '../../src/core/exact-json.ts';
 import { isObject } from '../../src/core/object-of.ts';
 import { CliError, messageOf, usageError } from './errors.ts';
@@ -75,18 +75,28 @@ function* itemsOfJson(file: ListFile): Generator<Item> {
   }
 }
 
-/** The list in an object around it, if any. Notes other fields, unless they are used or printed with a list. */
-function wrappedIn(
-  value: unknown,
-  { name, field, mark, reader }: ListFile,
-  isUsed: (key: string) => boolean,
-): readonly unknown[] | undefined {
+/** Fields beside a list that ask for nothing: those that describe the file, and those that commands print with a list. */
+const descriptiveFields = new Set(['name', 'title', 'description', 'comment', '$schema', 'version', 'index']);
+
+/** The list in an object around it, if any. @throws CliError for another field, which would be ignored. */
+function wrappedIn(value: unknown, { name, field, mark }: ListFile, hasAnchor: (key: string) => boolean): readonly unknown[] | undefined {
   if (!isObject(value) || mark in value) return undefined;
   const list: unknown = Reflect.get(value, field);
   if (!Array.isArray(list)) return undefined;
-  const ignored = Object.keys(value).filter((key) => ![field, 'version', 'index'].includes(key) && !isUsed(key));
-  if (ignored.length > 0) noteTo(reader, `${name}: only "${field}" is read, and not ${ignored.join(', ')}`);
+  const ignored = Object.keys(value).filter((key) => key !== field && !descriptiveFields.has(key) && !hasAnchor(key));
+  if (ignored.length > 0)
+    throw usageError(
+      `${name} has ${ignored.join(', ')} beside "${field}", which would have no effect`,
+      `write such fields in each of the ${field}`,
+    );
   return list;
+}
+
+/** Whether a node of YAML defines an anchor, by which the items can use it. */
+function definesAnchor(node: unknown): boolean {
+  let isFound = false;
+  if (isNode(node)) visit(node, { Value: (_, { anchor }) => void (isFound ||= anchor !== undefined) });
+  return isFound;
 }
 
 function itemsOfYaml(file: ListFile): readonly Item[] {
@@ -99,14 +109,13 @@ function itemsOfYaml(file: ListFile): readonly Item[] {
 
 /** Undefined for an empty document. */
 function listOf(document: Document.Parsed, lineAt: YamlFile['lineAt'], file: ListFile): Omit<Item, 'place'>[] | undefined {
-  const { name, field, mark, text } = file;
+  const { name, field, mark } = file;
   const [value, { contents }] = [plainValueOf(document, name), document];
   if (value === null) return undefined;
   if (typeof value !== 'object') throw noList(file);
   const rangeOf = (node: unknown) => (isNode(node) ? node.range : undefined) ?? document.range;
   if (mark in value) return [{ line: lineAt(rangeOf(contents)[0]), value }];
-  // Other fields may hold anchors.
-  const list = Array.isArray(value) ? value : wrappedIn(value, file, () => /\s&\w/.test(text));
+  const list = Array.isArray(value) ? value : wrappedIn(value, file, (key) => definesAnchor(document.get(key, true)));
   if (list === undefined) throw usageError(`${name} has no list of ${field}`, `write a list, or an object with the list as "${field}"`);
   const nodes: unknown = isMap(contents) ? document.get(field) : contents;
   return list.map((item: unknown, at) => ({ line: lineAt(rangeOf(isSeq(nodes) ? nodes.items[at] : nodes)[0]), value: item }));

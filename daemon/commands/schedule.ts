@@ -112,7 +112,12 @@ function addSet(schedule: Command, context: Context): void {
     .argument('[cron]', 'five fields, or six with the seconds first; in quotes; a new schedule needs it')
     .optionsGroup('The schedule:')
     .option('--tz <zone>', 'time zone, such as Europe/Berlin (default UTC)')
-    .addOption(new Option('--overlap <rule>', 'for a date at which the last task is unfinished (default skip)').choices(['skip', 'queue']))
+    .addOption(
+      new Option('--overlap <rule>', 'for a date at which the last task is unfinished (default skip; queue with --missed all)').choices([
+        'skip',
+        'queue',
+      ]),
+    )
     .addOption(
       new Option('--missed <rule>', 'dates to make up for after the cluster was down (default last)').choices(['last', 'all', 'none']),
     )
@@ -147,7 +152,7 @@ async function setSchedule(name: string, cron: string | undefined, flags: SetFla
   };
   const answer = await http.request('PUT', pathOf(name), { body, isRepeatable: true, idempotencyKey: randomUUID() });
   printer.value(answer, () => `schedule ${name} set; its next date is ${scheduleSchema.parse(answer).nextAt}`);
-  if (missed === 'all' && overlap === undefined && body.overlap !== 'queue')
+  if (missed === 'all' && overlap === undefined && body.overlap === 'skip')
     printer.note('a missed date is skipped while the task of the one before is unfinished; add --overlap queue to run them all');
   const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
   if (body.tz === undefined && new Date().getTimezoneOffset() !== 0)

@@ -36,12 +36,14 @@ export async function printTable(
   columns: readonly ResultColumn[],
   pages: Pages,
   format: ResultFormat,
-  { context, printer }: Session,
+  { context }: Session,
   share?: string,
 ): Promise<void> {
   if (format === 'xlsx') {
     const { workbookBytes } = await import('../../../src/table/write-workbook.ts');
-    for await (const bytes of workbookBytes(columns, pages, (text) => printer.note(text), share)) context.outBytes(bytes);
+    const losses: string[] = [];
+    for await (const bytes of workbookBytes(columns, pages, (text) => losses.push(text), share)) context.outBytes(bytes);
+    if (losses.length > 0) throw new CliError(exitCodes.error, losses.join('; '), 'use -o csv or -o json');
     return;
   }
   const table = tableFormats[format](columns.map(({ name }) => name));

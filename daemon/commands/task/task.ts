@@ -82,6 +82,7 @@ export const withRetryFlags = (command: Command): Command =>
 export async function retryTasks(id: string | undefined, flags: RetryFlags, command: Command, context: Context): Promise<void> {
   checkSelection(id, flags);
   if ((id ?? flags.batch) === undefined && flags.from !== undefined) throw usageError('--from needs the id of one task, or --batch');
+  if (id !== undefined && flags.state !== undefined) throw usageError('--state selects many tasks', 'leave out either --state or the id');
   if (id === undefined) await retryMany(flags, flags.state ?? ['dead', 'expired'], openSession(command, context));
   else await onTask(context, retryTask)(id, flags, command);
 }

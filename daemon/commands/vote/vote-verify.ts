@@ -218,6 +218,8 @@ export function addEvidence(vote: Command, context: Context): void {
       const session = openSession(command, context);
       const { http, printer } = session;
       if (check === undefined) {
+        if ((flag ?? chain) !== undefined)
+          throw usageError('--genesis and --chain need --check', 'save a line of -o ndjson, and check that file');
         const answer = await http.request('GET', '/v1/votes/evidence');
         return printer.rows(answer, pageWith(evidenceSchema).parse(answer).items, evidenceHead, evidenceRow);
       }

@@ -58,7 +58,9 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
     body: scheduleBody,
     answers: { 200: scheduleAnswer },
     handle: async ({ params: { name }, body, idempotencyKey, submit }) => {
-      const { task, paused, name: _name, nextAt: _nextAt, lastTask: _lastTask, ...schedule } = body;
+      const { task, paused, name: _name, nextAt: _nextAt, lastTask: _lastTask, ...given } = body;
+      // With `skip`, the task of the first missed date would make all further ones be skipped.
+      const schedule = { ...given, overlap: given.overlap ?? (given.missed === 'all' ? 'queue' : 'skip') };
       const tasks = [submissionFor(node, { ...task, id: node.cells === undefined ? name : `{${name}}` }, undefined, 'task.payload')];
       const nextTs = firstDate(schedule, node.logTs());
       // Earlier state versions take a repeat with a later first date for another request, and refuse it.

@@ -16,7 +16,7 @@ export const scheduleBody = z.strictObject({
   task: taskBody
     .omit({ id: true, after: true, afterFailure: true, startAt: true })
     .refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule }),
-  overlap: z.enum(['skip', 'queue']).default('skip'),
+  overlap: z.enum(['skip', 'queue']).optional().describe('by default skip, or queue if missed is all'),
   missed: z.enum(['last', 'all', 'none']).default('last'),
   paused: z.boolean().optional().describe('by default it stays as it is'),
   name: z.string().optional().describe(asRead),

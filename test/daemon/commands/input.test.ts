@@ -48,7 +48,7 @@ describe('input of commands', () => {
         'UTF-16': utf16(clean),
         'CR as line ends': clean.replaceAll('\n', '\r'),
         'an array': JSON.stringify(tasks, undefined, 2),
-        'an object around the list': JSON.stringify({ tasks }),
+        'an object around the list': JSON.stringify({ name: 'Mails', tasks }),
         'empty fields': clean.replaceAll('{', '{"title":"","queue":null,'),
         'documents with the values of flags':
           'type: mail\npayload: Jürgen, 5 €\nrequires: gpu\ndelay: 5m\nattemptTimeout: 1m\nmax-attempts: "2"\n---\n- type: mail\n---\n',
@@ -81,6 +81,8 @@ describe('input of commands', () => {
         ['- type: t\n  title: Fix bug #12', '#12 would be dropped'],
         ['- { type: t, payload: { say: Hello, world } }', 'world has no value'],
         ['- type: t\n  payload: {{ name }}', 'would be read as an object'],
+        ['approval: person\nshared: &a { type: t }\ntasks: [*a]', 'has approval beside "tasks"'],
+        ['{"queue":"q","tasks":[{"type":"t"}]}', 'has queue beside "tasks"'],
         ['- type: t\n  title: !urgent call', '!urgent'],
         ['['.repeat(100_000), 'limit of 128 levels'],
         [Buffer.from('{"type":"t"}\n{"type":"é"}', 'latin1'), 'is not text in UTF-8: line 2 has invalid bytes'],
@@ -260,6 +262,11 @@ describe('input of commands', () => {
       expect(await quorate('schedule set unknown @daily')).to.include({ code: 2 });
     });
 
+    it('lets its tasks wait in line if it is to make up for all missed dates', async () => {
+      expect(await json('schedule set all @yearly --type t --missed all')).to.include({ overlap: 'queue' });
+      expect(await json('schedule set skips @yearly --type t --missed all --overlap skip')).to.include({ overlap: 'skip' });
+    });
+
     it('compares the fields of its new schema', async () => {
       await quorate('schedule set agreed @yearly --type t --prompt Rate --race a,b --agree 2 --fields old:int');
 
@@ -280,6 +287,17 @@ describe('input of commands', () => {
         { ...read, name: 'copy' },
       ]);
     });
+  });
+
+  it('refuses flags that would have no effect', async () => {
+    for (const line of [
+      'task retry a --state cancelled',
+      'vote open a --cert c.json',
+      'vote evidence --genesis g.json',
+      'task submit t --hidden',
+    ])
+      expect(await quorate(line), line).to.include({ code: 2 });
+    expect(await quorate('task submit t --format text --header-line 1 --from', saved('a\nb'))).to.include({ code: 2 });
   });
 
   it('takes the settings of a queue as people type them', async () => {

@@ -1,19 +1,21 @@
+import { defined } from '../../../../src/core/assert.ts';
+
 // Reads a list as people type it. A CommonMark parser would cut an item short at a code fence that isn't indented, or
 // at a sub-item with two spaces below `1.`, and it would not return the item's text as it was written.
 
 export interface ListEntry {
   /** The number of its first line. */
   readonly line: number;
-  /** Without its marker, its checkbox and its indentation, and after the headings above it. */
+  /** Without its marker, its checkbox and its indentation, between its headings and their introductions. */
   readonly text: string;
   readonly isDone: boolean;
 }
 
 export interface MarkdownList {
   readonly entries: readonly ListEntry[];
-  /** The numbers of the lines with text that belongs to no item. Headings and comments aren't among them. */
-  readonly strayLines: readonly number[];
-  /** Lines that could as well be the rows of a plain text: stray lines, and unindented lines that continue an item. */
+  /** The first line of text that follows an item of its section without being a part of it. */
+  readonly strayLine: number | undefined;
+  /** Lines that could as well be the rows of a plain text: those outside the items, and unindented lines that continue an item. */
   readonly plainLines: number;
   /** Whether it has a heading, a checkbox, a code fence or an indented line within an item. */
   readonly hasMarkup: boolean;
@@ -69,9 +71,11 @@ const isPlainLabel = (lines: readonly string[], at: number): boolean =>
   /[^.!?]$/.test(lines[at] ?? '') && (lines[at - 1] ?? '') === '' && itemStart.test(lines[at + 1] || (lines[at + 2] ?? ''));
 
 interface Heading {
-  /** From 1 to 6, or `labelLevel`. */
+  /** From 1 to 6, or `labelLevel`. The beginning of the file has 0. */
   readonly level: number;
   readonly text: string;
+  /** The lines between it and its first item. */
+  readonly introduction: string[];
 }
 
 const labelLevel = 7;
@@ -83,7 +87,7 @@ function headingIn(line: string, next: string): Heading {
     .replace(/^\s*#{1,6}(\s|$)/, '')
     .replace(/\s#+$/, '')
     .trim();
-  return { level, text: bare.replace(/^\*\*(.+)\*\*:?$/, '$1').replace(/:$/, '') };
+  return { level, text: bare.replace(/^\*\*(.+)\*\*:?$/, '$1').replace(/:$/, ''), introduction: [] };
 }
 
 /** An item while its lines are read. */
@@ -120,9 +124,9 @@ function entryOf({ line, first, rest, headings }: OpenItem, documentTitle: Headi
 export function readMarkdownList(source: string): MarkdownList {
   const all = source.split(/\r\n?|\n/).map((text) => text.replace(/^\uFEFF/, '').trimEnd());
   const items: OpenItem[] = [];
-  const strayLines: number[] = [];
   const found: Heading[] = [];
-  let headings: readonly Heading[] = [];
+  let headings: readonly Heading[] = [{ level: 0, text: '', introduction: [] }];
+  let strayLine: number | undefined;
   let open: OpenItem | undefined;
   let plainLines = 0;
   let hasMarkup = false;
@@ -135,21 +139,23 @@ export function readMarkdownList(source: string): MarkdownList {
     else if (kind === 'item') items.push((open = { line, first: text, rest: [], headings }));
     else if (kind !== 'comment') {
       open = undefined;
+      const section = defined(headings.at(-1), 'the beginning of the file is a section');
       if (kind === 'heading' || kind === 'label' || (kind === 'text' && isPlainLabel(all, line - 1))) {
         const heading = headingIn(text, all[line] ?? '');
         found.push(heading);
         headings = [...headings.filter(({ level }) => level < heading.level), heading];
       } else if (kind === 'rule') headings = headings.filter(({ level }) => level < labelLevel);
-      else if (kind === 'text' || kind === 'code') strayLines.push(line);
+      else if (items.at(-1)?.headings.includes(section) !== true) section.introduction.push(...lines);
+      else if (kind !== 'blank') strayLine ??= line;
     }
     if (kind === 'text' && (open === undefined || indentOf(text) === 0)) plainLines++;
     else if (kind !== 'blank') hasMarkup ||= open?.line !== line || itemStart.exec(text)?.groups?.['box'] !== undefined;
   }
   const title = titleAmong(found, items);
   const entries = items.map((item) => entryOf(item, title)).filter(({ text }) => text !== '');
-  return { entries, strayLines, plainLines, hasMarkup, unclosedLine };
+  return { entries, strayLine, plainLines, hasMarkup, unclosedLine };
 }
 
 /** The first heading names the file and no section, if it has the top level and stands above all items. */
 const titleAmong = ([first]: readonly Heading[], items: readonly OpenItem[]): Heading | undefined =>
-  first?.level === 1 && items.every(({ headings }) => headings[0] === first) ? first : undefined;
+  first?.level === 1 && items.every(({ headings }) => headings.includes(first)) ? first : undefined;

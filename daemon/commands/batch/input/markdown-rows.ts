@@ -1,6 +1,6 @@
 import { headLength, type ListFile } from '../../../../src/table/text-file.ts';
 import { usageError } from '../../../cli/errors.ts';
-import { count, few } from '../../explain/explanations.ts';
+import { count } from '../../explain/explanations.ts';
 import { type ListEntry, readMarkdownList } from './markdown-list.ts';
 
 /** With more lines of plain text for each item, a file may be a list of lines of which some begin with a dash. */
@@ -21,15 +21,19 @@ export function isMarkdownList({ name, head }: ListFile): boolean {
   );
 }
 
-/** The open items of a Markdown list. It notes all that it leaves out. */
+/** The open items of a Markdown list. @throws CliError for text that may belong to several. */
 export function openItemsOf({ name, head }: ListFile, note: (text: string) => void): readonly ListEntry[] {
   if (head.length >= headLength)
     throw usageError(`${name} is too long for a Markdown list; the limit is ${headLength} characters`, 'split it, or give --format text');
-  const { entries, strayLines, unclosedLine } = readMarkdownList(head);
+  const { entries, strayLine, unclosedLine } = readMarkdownList(head);
   if (unclosedLine !== undefined) throw usageError(`${name}: the code fence or comment of line ${unclosedLine} has no end`);
+  if (strayLine !== undefined)
+    throw usageError(
+      `${name} is ambiguous: line ${strayLine} follows an item, but is no part of it`,
+      'indent it for that item, or move it above the items for all of them',
+    );
   const open = entries.filter(({ isDone }) => !isDone);
   const done = open.length === entries.length ? '' : `, without ${count(entries.length - open.length, 'ticked item')}`;
   note(`${name} is read as a Markdown list: ${count(open.length, 'row')}${done}`);
-  if (strayLines.length > 0) note(`${name}: no row gets the text outside the items, in line ${few(strayLines.map(String))}`);
   return open;
 }

@@ -192,7 +192,7 @@ describe('the payloads of a Markdown list', () => {
     'no-break spaces': clean.replaceAll('- [ ] ', '-\u00a0[\u00a0]\u00a0'),
     'a margin': clean.replaceAll(/^/gm, '  '),
     'no checkboxes': clean.replaceAll('[ ] ', '').replace('[x] Done, at last', '~~Done~~'),
-    'an introduction and a rule': clean.replace('\n\n', '\n\nBe careful.\n\n').replace('- [ ] Ren', '\n---\n\n- [ ] Ren'),
+    'a rule': clean.replace('- [ ] Ren', '\n---\n\n- [ ] Ren'),
     'front matter, a comment and an empty item': `---\ntags:\n- todo\n---\n${clean}<!--\n- [ ] Later\n-->\n- [ ]\n`,
   }))
     it(`are its open items with ${form}`, async () => {
@@ -210,6 +210,15 @@ describe('the payloads of a Markdown list', () => {
     it(`have their headings with ${form}`, async () => {
       expect((await read(content, 'changes.md')).rows).to.deep.equal(['Backend: wait', 'Frontend: wait']);
     });
+
+  it('end with the text that introduces their section', async () => {
+    const { rows: found } = await read(
+      '# Tonight\n\nBe careful.\n\n## API\n\nKeep v1.\nTest it.\n\n- a\n\n## UI\n- b\n\n## Notes\nNone.',
+      'changes.md',
+    );
+
+    expect(found).to.deep.equal(['API: a\n\nBe careful.\n\nKeep v1.\nTest it.', 'UI: b\n\nBe careful.']);
+  });
 
   it('have all headings above them', async () => {
     const { rows: found } = await read('- a\n## Shop\n### API\n- b\n### UI\n- c\n## Blog\n- d\n-', 'changes.md');
@@ -236,6 +245,7 @@ describe('the payloads of a Markdown list', () => {
   for (const [content, name, why] of [
     ['- a\n```\n- b', 'list.md', 'line 2 has no end'],
     ['- [x] a', 'list.md', 'no rows'],
+    ['# T\n- a\n\nIt crashes.\n\n- b', 'list.md', 'line 4 follows an item'],
     ['## Fix it\nSoon.', 'list.md', 'has no list'],
     ['a\nb\nc\n- [ ] d\n- [ ] e', 'list.txt', 'ambiguous'],
   ] as const)

@@ -20,17 +20,15 @@ describe('task: commands @slow', () => {
   const call = async (method: string, path: string, body: unknown): Promise<unknown> =>
     (await fetch(local.base + path, { method, body: JSON.stringify(body) })).json();
 
-  it('submits a corrected file again, and no task twice', async () => {
+  it('submits no task of a file whose last is not valid', async () => {
     const lines = Array.from({ length: 600 }, (_, i) => `{"type":"many","payload":${i}}`);
-    const submit = (text: string, ...more: readonly string[]) =>
-      runWith({ readStdin: () => Promise.resolve(text) }, 'task', 'submit', '--from', '-', ...at, ...more);
+    const submit = (text: string) => runWith({ readStdin: () => Promise.resolve(text) }, 'task', 'submit', '--from', '-', ...at);
 
     const first = await submit(['', ...lines.slice(0, 599), '{"type":"many","priority":10}'].join('\n'));
-    const id = /run it again with --id (\w+): no task is submitted twice/.exec(first.err)?.[1] ?? '';
-    const second = await submit(['', ...lines].join('\n'), '--id', id);
+    const second = await submit(['', ...lines].join('\n'));
 
     expect([first.code, second.code]).to.deep.equal([2, 0]);
-    expect(first.err).to.include('line 601: priority: ').and.to.include('; 500 of 600 tasks were submitted before');
+    expect(first.err).to.match(/line 601: task 601 \S+ priority: .*; no task was submitted/);
     expect(tasksOf('many')).to.have.length(600);
   });
 
