@@ -153,7 +153,7 @@ export type CheckedRequests = [
   Agree<Drift<AgentRegistration, Request<typeof agentBody>>, '.id'>,
   Agree<Drift<AgentReport, Request<typeof heartbeatBody>>, '.generation'>,
   Agree<Drift<GroupCheckpoint, Request<typeof checkpointBody>>, '.fence'>,
-  Agree<Drift<ScheduleSettings, Request<typeof scheduleBody>>>,
+  Agree<Drift<ScheduleSettings, Request<typeof scheduleBody>>, '.lastTask' | '.name' | '.nextAt' | '.paused'>,
   Agree<Drift<NewMessage, Request<typeof messageBody>>, '.to'>,
   Agree<Drift<ReservationRequest, Request<typeof reserveBody>>>,
   Agree<Drift<KeyChange[], Request<typeof transactionBody>['changes']>>,

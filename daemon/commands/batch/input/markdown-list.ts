@@ -46,7 +46,7 @@ function* passagesOf(lines: readonly string[]): Generator<Passage> {
   for (let at = hasFrontMatter ? lines.indexOf('---', 1) + 1 : 0; at < lines.length; at++) {
     const [first, text] = [at, lines[at] ?? ''];
     const fence = fenceStart.exec(text)?.[1];
-    const kind = fence !== undefined ? 'code' : text.startsWith('<!--') ? 'comment' : kindOfLine(lines, at, hasLabels);
+    const kind: Passage['kind'] = fence !== undefined ? 'code' : text.startsWith('<!--') ? 'comment' : kindOfLine(lines, at, hasLabels);
     hasLabels ||= kind === 'label';
     if (kind === 'code') for (at++; at < lines.length && !new RegExp(`^\\s*${fence}+$`).test(lines[at] ?? '');) at++;
     if (kind === 'comment') while (lines[at]?.includes('-->') === false) at++;
@@ -113,11 +113,9 @@ function entryOf({ line, first, rest, headings }: OpenItem, documentTitle: Headi
   const isTicked = /\S/.test(itemStart.exec(first)?.groups?.['box'] ?? '');
   const text = [title, ...rest.map((each) => each.slice(margin))].join('\n').trim();
   const path = headings.filter((heading) => heading !== documentTitle && heading.text !== '').map((heading) => heading.text);
-  return {
-    line,
-    text: path.length === 0 || text === '' ? text : `${path.join(' > ')}: ${text}`,
-    isDone: isTicked || /^~~[^~]+~~$/.test(title),
-  };
+  const introductions = headings.map(({ introduction }) => introduction.join('\n').trim()).filter((each) => each !== '');
+  const whole = [path.length === 0 ? text : `${path.join(' > ')}: ${text}`, ...introductions].join('\n\n');
+  return { line, text: text === '' ? '' : whole, isDone: isTicked || /^~~[^~]+~~$/.test(title) };
 }
 
 /** Finds the outermost items. Each keeps its headings, its further lines, its sub-items and its code. */

@@ -60,6 +60,15 @@ describe('a spreadsheet as a batch @slow', () => {
     expect(await quorate('batch results book -o xlsx', '', { stdoutIsTerminal: true })).to.include({ code: 2, out: '' });
   });
 
+  it('ends with 1 after a workbook in which a text is cut', async () => {
+    await submit(`--id cut ${asked}`, firms('long'));
+
+    const { code, err } = await quorate('batch results cut -o xlsx', '', { outBytes: () => {} });
+
+    expect(code).to.equal(1);
+    expect(err).to.contain('longer texts are cut: by of row 1');
+  });
+
   it('comes back with its hidden decimals, also after a retry from the history and with reused answers', async () => {
     const exported = async (id: string) => {
       const pieces: Uint8Array[] = [];
