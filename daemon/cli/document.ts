@@ -75,7 +75,7 @@ function* itemsOfJson(file: ListFile): Generator<Item> {
   }
 }
 
-/** Fields beside a list that ask for nothing: those that describe the file, and those that commands print with a list. */
+/** Fields beside a list that ask for nothing: they describe the file, or commands print them with a list. */
 const descriptiveFields = new Set(['name', 'title', 'description', 'comment', '$schema', 'version', 'index']);
 
 /** The list in an object around it, if any. @throws CliError for another field, which would be ignored. */

@@ -291,5 +291,8 @@ export function csvLayoutOf(
   { headerLine, delimiter = namedDelimiter(file) ?? delimiterOf(file, headerLine) }: LayoutFlags,
 ): TableLayout & { readonly delimiter: string } {
   const { rows } = readingBy(file, delimiter, (headerLine ?? 0) + sampledRows);
-  return { delimiter, ...layoutAmong(withIndexCell(file, rows, headerLine), { name: file.name, kind: 'text' }, headerLine) };
+  const indexed = withIndexCell(file, rows, headerLine);
+  // R writes no title.
+  const line = headerLine ?? (indexed === rows ? undefined : rows[0]?.line);
+  return { delimiter, ...layoutAmong(indexed, { name: file.name, kind: 'text' }, line) };
 }

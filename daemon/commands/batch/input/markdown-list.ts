@@ -15,7 +15,7 @@ export interface MarkdownList {
   readonly entries: readonly ListEntry[];
   /** The first line of text that follows an item of its section without being a part of it. */
   readonly strayLine: number | undefined;
-  /** Lines that could as well be the rows of a plain text: those outside the items, and unindented lines that continue an item. */
+  /** Lines that could as well be rows of a plain text: those outside the items, and unindented lines within one. */
   readonly plainLines: number;
   /** Whether it has a heading, a checkbox, a code fence or an indented line within an item. */
   readonly hasMarkup: boolean;
