@@ -107,7 +107,7 @@ describe('daemon: the wait for a vote', () => {
       );
       const awaited = expected === undefined ? await codeOf('get', vote.id, '--wait') : code;
       const shown = await codeOf('get', vote.id);
-      await node.stop();
+      node.stop();
 
       expect([opened, awaited, shown]).to.deep.equal([code, code, 0]);
     });
