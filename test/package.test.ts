@@ -95,7 +95,7 @@ describe('package', () => {
 
   it('quorate loads no server, and changes nothing global', () => {
     expect(loadedBy(fileOf('.'))).to.deep.equal({
-      packages: ['@noble/hashes/sha2.js', '@noble/hashes/utils.js', 'msgpackr', 'ws'],
+      packages: ['@exodus/bytes/encoding-lite.js', '@noble/hashes/sha2.js', '@noble/hashes/utils.js', 'msgpackr', 'ws'],
       effects: [],
     });
     // The same check finds them for a module that does load them.
@@ -104,7 +104,7 @@ describe('package', () => {
   });
 
   it('the executable loads only what a command needs', () => {
-    const small = ['cli-table3', 'commander', 'picocolors', 'zod'];
+    const small = ['@exodus/bytes/encoding-lite.js', 'cli-table3', 'commander', 'picocolors', 'zod'];
 
     for (const file of ['main.js', 'commands/completion.js', 'commands/kv.js'])
       expect(loadedBy(join(root, 'dist/daemon', file)).packages, file).to.deep.equal(small);

@@ -75,7 +75,7 @@ export function textIn({ name, bytes }: UserFile, { encoding }: Pick<Reader, 'en
   try {
     return decoded(bytes, encoding());
   } catch (error) {
-    throw error instanceof EncodingError ? usageError(`${name} ${error.message}`, error.next) : error;
+    throw error instanceof EncodingError ? usageError(`${name} ${error.message}`, `${error.next}; encode binary data first`) : error;
   }
 }
 

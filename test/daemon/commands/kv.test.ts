@@ -136,7 +136,7 @@ describe('daemon: keys', () => {
     rmSync(file);
 
     expect(code).to.equal(2);
-    expect(err).to.contain('is not text in UTF-8 — encode it first');
+    expect(err).to.contain('is not text in UTF-8').and.contain('encode binary data first');
   });
 
   it('change together or not at all', async () => {
