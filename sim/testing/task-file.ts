@@ -44,7 +44,7 @@ export function readTaskFile(path: unknown): TaskFile {
     throw new TaskFileError(path, `lacks the steps of ${id}`, id);
   const lost = lostInstructionOf(task);
   if (lost !== undefined)
-    throw new TaskFileError(path, `lacks the ${lost} of ${id} (a row has it only in an export by id, while its batch exists)`, id);
+    throw new TaskFileError(path, `lacks the ${lost} of ${id} (a row has it only in an export, while its batch exists)`, id);
   const predecessors = after.flatMap((before) => byId.get(before) ?? []);
   if (predecessors.length < after.length) throw new TaskFileError(path, `lacks predecessors of ${id}`, [id, ...after].join(' '));
   return { path, task, predecessors };

@@ -92,7 +92,7 @@ describe('quorate/testing from an exported task', () => {
     expect(seen[1]).to.deep.nested.include({ 'task.prompt': 'Rate 1', 'context.hasTimeout': true });
   });
 
-  it('gives a row the prompt that its batch keeps, and refuses the row from a list, which lacks it @slow', async () => {
+  it('gives a row the prompt that its batch keeps, also in a list, and refuses a row that lacks it @slow', async () => {
     let [exported, listed] = ['', ''];
     await simulate(small, async ({ client, worker, settle }) => {
       worker().onTask('rate', () => Promise.reject(new FatalTaskError('a bug')));
@@ -102,7 +102,9 @@ describe('quorate/testing from an exported task', () => {
       for await (const end of client.history.list({ batch: 'b', full: true })) listed += linesOf(end);
     });
 
-    expect(String(await errorOf(simulate({ ...small, from: fileWith(listed) }, () => {}))))
+    const bare = linesOf({ ...JSON.parse(listed), prompt: undefined });
+    expect(JSON.parse(listed)).to.deep.equal(JSON.parse(exported));
+    expect(String(await errorOf(simulate({ ...small, from: fileWith(bare) }, () => {}))))
       .to.include('lacks the prompt of b-1')
       .and.include('quorate history export b-1');
 
