@@ -10,6 +10,7 @@ export { isName, nodeId, type NodeId } from './core/ids.ts';
 export type { Logger } from './core/logger.ts';
 export { signingKey } from './crypto/node.ts';
 export { type Deed, deedsOf, startLogCheck } from './node/disk/audited-log.ts';
+export { oldHeapLimit } from './node/disk/heap-limit.ts';
 export { createClientToken } from './node/client-token.ts';
 export type { GossipSettings } from './node/gossip/driver.ts';
 export { GossipHost, type GossipHostOptions } from './node/gossip/host.ts';

@@ -5,6 +5,7 @@ import type { Socket } from 'node:net';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { codeOf, failure, QuorateError } from '../../../src/core/errors.ts';
+import { oldHeapLimit } from '../../../src/index.ts';
 import { pause } from '../../cli/http.ts';
 
 // Faults of this process. None of them needs a right that the node lacks, or touches another process or a file.
@@ -69,14 +70,11 @@ export function die(): void {
 }
 
 const megabyte = 2 ** 20;
-/** Share of the heap's limit that stays free, and the part of it that only new objects use. */
-const [freeShare, youngBytes] = [0.1, 48 * megabyte];
+/** Share of the heap's limit that stays free. */
+const freeShare = 0.1;
 const blockMegabytes = 4;
 
-function heapRoom(): number {
-  const { heap_size_limit: limit, used_heap_size: used } = getHeapStatistics();
-  return (1 - freeShare) * (limit - youngBytes) - used;
-}
+const heapRoom = (): number => (1 - freeShare) * oldHeapLimit() - getHeapStatistics().used_heap_size;
 
 /** @throws QuorateError if so much would end the process, or take more than half of the machine's free memory. */
 export function checkMemory(megabytes: number): void {

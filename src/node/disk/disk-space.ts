@@ -1,10 +1,11 @@
-import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { getHeapSpaceStatistics } from 'node:v8';
 import type { Clock } from '../../core/clock.ts';
 import { systemClock } from '../../core/system-time.ts';
 import type { Logger } from '../../core/logger.ts';
 import { countDamagedStores, freeBytes, keepReserve } from '../../storage/node-store.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { bytesOfState } from '../../state/state-bytes.ts';
+import { oldHeapLimit } from './heap-limit.ts';
 import { type HeapStatus, Shortage, type ShortageParts } from './shortage.ts';
 
 interface DiskSpaceParts extends ShortageParts {
@@ -18,19 +19,15 @@ const calmBytes = 32 * 1024 * 1024 * 1024;
 /** If less than this is free, a reserve is set aside, as long as there is space for it. */
 const ampleBytes = 1024 * 1024 * 1024;
 
-/** Memory for requests, and the part of the heap that only new objects use. */
-const [leastHeapBytes, youngBytes] = [64 * 1024 * 1024, 48 * 1024 * 1024];
+/** Memory for requests. */
+const leastHeapBytes = 64 * 1024 * 1024;
 const heapLookMs = 100;
-
-/** The limit that a flag gives, or 0. V8 tells only its sum with the part for new objects, which varies by release. */
-const givenBytes =
-  2 ** 20 * Number(/.*--max[-_]old[-_]space[-_]size=(\d+)/.exec([process.env['NODE_OPTIONS'], ...process.execArgv].join(' '))?.[1] ?? 0);
 
 /** Size of the heap without new objects, which falls only when all garbage is collected, and its limit. */
 function oldHeap(): { readonly usedBytes: number; readonly limitBytes: number } {
   const spaces = getHeapSpaceStatistics().filter(({ space_name: name }) => !name.startsWith('new_'));
   const usedBytes = spaces.reduce((sum, space) => sum + space.space_used_size, 0);
-  return { usedBytes, limitBytes: givenBytes || getHeapStatistics().heap_size_limit - youngBytes };
+  return { usedBytes, limitBytes: oldHeapLimit() };
 }
 
 /**
