@@ -12,7 +12,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
  */
 const floors: readonly (readonly string[])[] = [
   ['src/core'],
-  ['src/raft', 'src/byzantine', 'src/registry', 'src/detector', 'src/partition', 'src/transport', 'src/intake'],
+  ['src/raft', 'src/byzantine', 'src/registry', 'src/detector', 'src/partition', 'src/transport', 'src/intake', 'src/network'],
   ['src/tasks', 'src/placement', 'src/gossip', 'src/storage', 'src/crypto'],
   ['src/state', 'src/voting', 'src/verify'],
   ['src/wire'],
@@ -40,7 +40,7 @@ const narrow: Readonly<Record<string, readonly string[]>> = {
   'src/verify': ['src/byzantine', 'src/crypto'],
   'src/client': ['src/byzantine', 'src/contract', 'src/core', 'src/crypto', 'src/state', 'src/tasks', 'src/verify', 'src/wire'],
   'src/mcp': ['src/contract', 'src/core'],
-  'src/executor': ['src/client', 'src/contract', 'src/core', 'src/state'],
+  'src/executor': ['src/client', 'src/contract', 'src/core', 'src/network', 'src/state'],
   'src/table': ['src/client', 'src/contract', 'src/core', 'src/state'],
   daemon: [
     'src',
@@ -120,6 +120,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
     'src/mcp',
     'src/storage',
     'src/transport',
+    'src/network',
     'src/api',
     'src/client',
     'src/executor',

@@ -19,12 +19,17 @@ export interface UserService {
   readonly linger?: readonly string[];
 }
 
+/** The node needs them for notifications and traces. */
+const proxyVariables = ['https_proxy', 'all_proxy', 'no_proxy'].flatMap((name) => [name, name.toUpperCase()]);
+
 /** `program` is Node.js and the executable, because a service doesn't have the user's PATH. */
 export function userServiceOf(platform: string, program: readonly string[], env: Environment): UserService {
-  const variables = ['HOME', 'PATH', 'XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME'].flatMap((name): Variable[] => {
-    const value = env[name];
-    return value ? [[name, value]] : [];
-  });
+  const variables = ['HOME', 'PATH', 'XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME', ...proxyVariables].flatMap(
+    (name): Variable[] => {
+      const value = env[name];
+      return value ? [[name, value]] : [];
+    },
+  );
   return (platform === 'darwin' ? launchdService : systemdService)(program, variables, env);
 }
 

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 import { expect } from 'chai';
 import type * as Outbound from '../../src/executor/network/outbound-fetch.ts';
-import type * as Choice from '../../src/executor/network/proxy-choice.ts';
+import type * as Choice from '../../src/network/proxy-choice.ts';
 import { expectStated, judged } from './judged.ts';
 
 const { outboundFetch } = await judged<typeof Outbound>('src/executor/network/outbound-fetch');
-const { proxyFor } = await judged<typeof Choice>('src/executor/network/proxy-choice');
+const { proxyFor } = await judged<typeof Choice>('src/network/proxy-choice');
 
 type Variables = Readonly<Record<string, string>>;
 

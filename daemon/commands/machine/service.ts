@@ -28,7 +28,8 @@ export function addServiceCommands(program: Command, context: Context): void {
         throw new CliError(exitCodes.notFound, 'this machine is in no cluster', 'run `quorate up` or `quorate join` first');
       const { path, text, enable, linger } = await ownService(context);
       await makeDirectory(dirname(path), 0o755);
-      await writeDurably(path, text, 0o644);
+      // The URL of a proxy may have a password.
+      await writeDurably(path, text, 0o600);
       // After `down`, the machine stays down until the next `up`.
       await inTurn(context, async () => {
         if (await isAnythingRunning(context)) await new Keeper(context).start();

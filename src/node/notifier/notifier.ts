@@ -8,7 +8,7 @@ import { dayMs } from '../../state/bounds.ts';
 import type { NotifierSetup } from '../../state/notifier.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import type { NodeService } from '../service.ts';
-import { askedMs, postJson } from '../telemetry/courier.ts';
+import { askedMs, postAlone } from '../telemetry/courier.ts';
 import type { WebhookSender } from '../telemetry/notifications.ts';
 import { stalledTasksOf } from '../work/stalled-tasks.ts';
 import { postingOf } from './formats.ts';
@@ -145,7 +145,7 @@ export class Notifier {
   /** Returns why it has failed, if it has. That is only a code, because messages and responses may quote the URL. */
   async #post(setup: NotifierSetup, summary: BatchSummary): Promise<string | undefined> {
     const { url, ...posting } = postingOf(setup, summary, this.#parts);
-    const { failure, waitMs = 0 } = await postJson(url, posting, { agent: false, requestMs, signal: this.#stopped.signal }).then(
+    const { failure, waitMs = 0 } = await postAlone(url, posting, { requestMs, signal: this.#stopped.signal }).then(
       ({ status, retryAfter }) => ({
         failure: status >= 200 && status < 300 ? undefined : `the receiver has answered ${status}`,
         waitMs: askedMs(retryAfter),

@@ -1,8 +1,11 @@
+import { addAbortListener } from 'node:events';
 import { Agent as HttpAgent, type IncomingMessage, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Clock } from '../../core/clock.ts';
 import type { Logger } from '../../core/logger.ts';
+import { proxyFor } from '../../network/proxy-choice.ts';
+import { TunnelAgent } from '../../network/tunnel-agent.ts';
 
 /** A receiver of POST requests, and how items reach it. Sizes are in the unit that is counted, such as spans. */
 export interface Receiver<T> {
@@ -84,7 +87,8 @@ export class Courier<T> {
   readonly counts: CourierCounts = { sent: 0, dropped: 0 };
   readonly #receiver: Receiver<T>;
   readonly #ports: CourierPorts;
-  readonly #agent: HttpAgent;
+  /** Made for the first request, so that a wrong proxy fails requests, and not the node. */
+  #agent: HttpAgent | undefined;
   readonly #stopped = new AbortController();
   readonly #spare: Parcel<T>[] = [];
   #spareSize = 0;
@@ -99,7 +103,6 @@ export class Courier<T> {
   constructor(receiver: Receiver<T>, ports: CourierPorts) {
     this.#receiver = receiver;
     this.#ports = ports;
-    this.#agent = new (isSecure(receiver.url) ? HttpsAgent : HttpAgent)({ keepAlive: true });
   }
 
   add(item: T, size: number): void {
@@ -120,7 +123,7 @@ export class Courier<T> {
     const timer = setTimeout(() => this.#stopped.abort(), farewellMs);
     await this.#sending;
     clearTimeout(timer);
-    this.#agent.destroy();
+    this.#agent?.destroy();
   }
 
   #queue(parcel: Parcel<T>): void {
@@ -167,11 +170,12 @@ export class Courier<T> {
     const { url, requestMs, requestFor, isTemporary, rejectedIn, giveUpMs } = this.#receiver;
     const { clock } = this.#ports;
     const { signal } = this.#stopped;
+    const agent = (this.#agent ??= agentFor(url));
     const endMs = clock.monotonicMs() + giveUpMs;
     for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
       const posting = requestFor(batch.map(({ item }) => item));
       if (posting === undefined) return undefined;
-      const { status, text, retryAfter } = await postJson(url, posting, { agent: this.#agent, requestMs, signal }).catch(
+      const { status, text, retryAfter } = await postJson(url, posting, { agent, requestMs, signal }).catch(
         (error: unknown): Response => ({ status: 0, text: String(error) }),
       );
       if (status >= 200 && status < 300) {
@@ -205,28 +209,48 @@ export class Courier<T> {
 
 const isSecure = (url: string): boolean => new URL(url).protocol === 'https:';
 
-/** Posts once, and follows no redirect. Without an agent, the request has a connection of its own. */
-export async function postJson(
+/** Keeps the connections to a receiver, through the environment's proxy. @throws Error if the proxy is no URL. */
+function agentFor(url: string): HttpAgent {
+  const proxy = proxyFor(new URL(url), process.env);
+  return proxy === undefined ? new (isSecure(url) ? HttpsAgent : HttpAgent)({ keepAlive: true }) : new TunnelAgent(proxy);
+}
+
+/** Posts once, and follows no redirect. */
+async function postJson(
   url: string,
   { headers, body }: Posting,
-  { requestMs, ...options }: { readonly agent: HttpAgent | false; readonly requestMs: number; readonly signal: AbortSignal },
+  { agent, requestMs, signal }: { readonly agent: HttpAgent; readonly requestMs: number; readonly signal: AbortSignal },
 ): Promise<Response> {
-  const request = (isSecure(url) ? httpsRequest : httpRequest)(url, {
-    ...options,
-    method: 'POST',
-    headers: { ...headers, 'content-type': 'application/json' },
-  });
-  const timer = setTimeout(() => request.destroy(new Error(`no response within ${requestMs} ms`)), requestMs);
+  const options = { agent, signal, method: 'POST', headers: { ...headers, 'content-type': 'application/json' } };
+  const request = (isSecure(url) ? httpsRequest : httpRequest)(url, options);
+  const { promise: answered, resolve, reject } = Promise.withResolvers<IncomingMessage>();
+  // Node.js reports the end of a request only once the request has its socket, which a proxy may delay.
+  const fail = (error: Error): void => {
+    request.destroy(error);
+    reject(error);
+  };
+  const timer = setTimeout(() => fail(new Error(`no response within ${requestMs} ms`)), requestMs);
+  const listening = addAbortListener(signal, () => fail(new Error('the node is stopping')));
   try {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request.on('response', resolve).on('error', reject);
-      // A response that switches protocols causes neither.
-      request.on('close', () => reject(new Error('the connection was closed'))).end(body);
-    });
+    request.on('response', resolve).on('error', reject);
+    // A response that switches protocols causes neither.
+    request.on('close', () => reject(new Error('the connection was closed'))).end(body);
+    const response = await answered;
     let text = '';
     for await (const piece of response) if ((text += String(piece)).length > maxResponseLength) break;
     return { status: response.statusCode ?? 0, text, retryAfter: response.headers['retry-after'] };
   } finally {
     clearTimeout(timer);
+    listening[Symbol.dispose]();
   }
+}
+
+/** The same on a connection of its own. */
+export async function postAlone(
+  url: string,
+  posting: Posting,
+  limits: { readonly requestMs: number; readonly signal: AbortSignal },
+): Promise<Response> {
+  const agent = agentFor(url);
+  return await postJson(url, posting, { agent, ...limits }).finally(() => agent.destroy());
 }

@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net';
-import type { Environment } from '../../core/environment.ts';
+import type { Environment } from '../core/environment.ts';
 
 // The variables mean what they mean to curl, and so to git: https://curl.se/docs/manpage.html#ENVIRONMENT
 

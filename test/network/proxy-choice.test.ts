@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { proxyFor } from '../../../src/executor/network/proxy-choice.ts';
+import { proxyFor } from '../../src/network/proxy-choice.ts';
 
 describe('executor: the choice of a proxy', () => {
   const cases = [
