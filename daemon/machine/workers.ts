@@ -6,8 +6,10 @@ import { isThere, readIfThere, writeDurably } from '../../src/storage/files.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
+import { takeToken } from '../cli/token-flag.ts';
 import { Background } from './background.ts';
 import { homeIn, readRecord, writeRecord } from './home.ts';
+import { pathTo, toolsSchema } from './worker-tools.ts';
 
 /** Tells the process of a detached worker that it is that process, and under which id. */
 export const detachedVariable = 'QUORATE_DETACHED_AS';
@@ -17,6 +19,7 @@ const planSchema = z.object({
   args: z.array(z.string()),
   folder: z.string(),
   env: z.record(z.string(), z.string().optional()),
+  tools: toolsSchema.optional(),
 });
 /** All that is needed to start a worker again. */
 export type WorkerPlan = z.infer<typeof planSchema>;
@@ -38,7 +41,8 @@ function inPresentHome(plan: WorkerPlan, env: Environment): WorkerPlan {
   const pattern = new RegExp(`(?<![\\w./-])${escaped}(?![\\w.-])`, 'g');
   const moved = (text: string): string => text.replaceAll(pattern, () => present);
   const variables = Object.entries(plan.env).map(([name, value]) => [name, value && moved(value)] as const);
-  return { args: plan.args.map(moved), folder: moved(plan.folder), env: Object.fromEntries(variables) };
+  const tools = plan.tools && { nodeFolder: moved(plan.tools.nodeFolder), programs: plan.tools.programs.map(moved) };
+  return { args: plan.args.map(moved), folder: moved(plan.folder), env: Object.fromEntries(variables), tools };
 }
 
 /** A worker of `agent run --detach`. While it has a plan, `up` starts it. Its log stays after that. */
@@ -81,14 +85,16 @@ export class DetachedWorker {
     await this.process.stop(signal);
   }
 
-  /** Starts its process, with today's executable. @throws CliError if its folder is gone. */
+  /** Starts its process, with today's executable. @throws CliError if its folder or one of its programs is gone. */
   async start(plan: WorkerPlan, { executable, env }: Context): Promise<void> {
-    const { args, folder, env: kept } = inPresentHome(plan, env);
+    const { args: given, folder, env: kept, tools } = inPresentHome(plan, env);
     if (!(await isThere(folder))) throw new CliError(exitCodes.error, `its folder ${folder} is gone`);
+    const { args, token = kept['QUORATE_TOKEN'] } = takeToken(given);
+    const own = { PATH: pathTo(tools, kept, env), QUORATE_TOKEN: token, [detachedVariable]: this.id };
     await makeDirectory(this.#folder, 0o700);
     await rm(join(this.#folder, 'stage'), { force: true });
     const login = Object.fromEntries(Object.entries(env).filter(([name]) => ofLogin.test(name)));
-    await this.process.start(executable, args, folder, { ...kept, ...login, [detachedVariable]: this.id });
+    await this.process.start(executable, args, folder, { ...kept, ...login, ...own });
   }
 
   async stage(): Promise<WorkerStage> {

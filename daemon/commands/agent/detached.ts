@@ -11,15 +11,20 @@ import { printerOf, type Session } from '../../cli/session.ts';
 import { tail } from '../../cli/tail.ts';
 import { pollMs } from '../../machine/background.ts';
 import { inTurn } from '../../machine/home.ts';
+import { toolsOf } from '../../machine/worker-tools.ts';
 import { DetachedWorker, type WorkerStage } from '../../machine/workers.ts';
 
-/** Runs this `agent run` again in the background, and returns once it has registered. @throws CliError if it fails. */
-export async function detachWorker(id: string, session: Session): Promise<void> {
+/**
+ * Runs this `agent run` again in the background, and returns once it has registered. `commands` are the worker's.
+ *
+ * @throws CliError if it fails.
+ */
+export async function detachWorker(id: string, commands: readonly string[], session: Session): Promise<void> {
   const { context, printer, cluster } = session;
   const worker = new DetachedWorker(id, context.env);
   // A later `context use` must not move the worker to another cluster.
   const env = { ...context.env, QUORATE_CONTEXT: cluster.context ?? devName };
-  const plan = { args: process.argv.slice(2), folder: process.cwd(), env };
+  const plan = { args: process.argv.slice(2), folder: process.cwd(), env, tools: toolsOf(commands, env) };
   await inTurn(context, async () => {
     if ((await worker.process.pid()) !== undefined)
       throw new CliError(

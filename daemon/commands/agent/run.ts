@@ -246,7 +246,12 @@ async function runAgent(args: readonly string[], flags: RunFlags, command: Comma
   if (opinion !== undefined && capabilities.length === 0)
     throw usageError('--judge has no kind of votes', 'set --capabilities opinion:KIND');
   if (worktree !== undefined && driver === undefined) throw usageError('--worktree has no command for its tasks', 'set --exec or --preset');
-  if (flags.detach === true && detachedAs === undefined) return await detachWorker(id, session);
+  if (flags.detach === true && detachedAs === undefined)
+    return await detachWorker(
+      id,
+      [flags.exec, preset, opinion, flags.setup, flags.check].filter((each) => each !== undefined),
+      session,
+    );
   const detached = detachedAs === undefined ? undefined : new DetachedWorker(id, context.env);
   const secrets = new SecretValues(context.env);
   const log = (text: string): void => {
