@@ -16,6 +16,10 @@ _MAX_FILE_BYTES = 64 * 1024 * 1024
 _UNUSABLE = (OSError, ValueError, LookupError, TypeError, AttributeError)
 
 
+def _is_loopback(url: SplitResult) -> bool:
+    return re.fullmatch(r"127\.[\d.]+|::1|localhost", url.hostname or "") is not None
+
+
 def _read_file(path: str, name: str) -> str:
     """Reads a file in UTF-8, or with a byte-order mark."""
     try:
@@ -76,7 +80,10 @@ def _choose_cluster(context: str | None) -> dict[str, Any]:
         raise ValueError(f"there is no context {name}; `quorate context list` shows them")
     with contextlib.suppress(*_UNUSABLE):
         members, token = _json_in(".quorate/dev/genesis.json")["members"], ".quorate/dev/admin.token"
-        return {"endpoints": [each["http"] for each in members], "tokenFile": token if os.path.exists(token) else None}
+        endpoints = [each["http"] for each in members]
+        # Anybody may have created this directory, as in a cloned repository.
+        if all(_is_loopback(urlsplit(url)) for url in endpoints):
+            return {"endpoints": endpoints, "tokenFile": token if os.path.exists(token) else None}
     return {"endpoints": "http://127.0.0.1:7401"}
 
 

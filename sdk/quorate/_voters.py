@@ -7,13 +7,12 @@ import http.client
 import json
 import math
 import os
-import re
 import ssl
 import uuid
 from typing import Any
 from urllib.parse import SplitResult
 
-from ._settings import _UNUSABLE, _json_in, _url_of
+from ._settings import _UNUSABLE, _is_loopback, _json_in, _url_of
 from ._signatures import _is_signed_list
 from ._timing import _now
 
@@ -35,10 +34,6 @@ def _connection_to(url: SplitResult, tls: ssl.SSLContext | None, timeout: float)
 
 def _base_of(url: SplitResult) -> str:
     return url.geturl().rstrip("/")
-
-
-def _is_loopback(url: SplitResult) -> bool:
-    return re.fullmatch(r"127\.[\d.]+|::1|localhost", url.hostname or "") is not None
 
 
 def _is_by_voter(answer: dict[str, Any]) -> bool:

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
+import { isLoopback } from '../../core/loopback.ts';
 import { truthIn } from '../../core/quantities.ts';
 import { contextNamed, endpointsIn, type KnownCluster, readContexts } from './contexts-file.ts';
 import { SettingsError } from './settings-file.ts';
@@ -32,12 +33,17 @@ export function chooseCluster(context: string | undefined, env: Environment): Cl
   return devCluster() ?? { endpoints: ['http://127.0.0.1:7401'], from: 'default' };
 }
 
-/** Omits the genesis, because `vote verify` trusts it and anybody may have created this directory. */
+/**
+ * Anybody may have created this directory, as in a cloned repository. So it counts only if its nodes are on loopback,
+ * and it omits the genesis, which `vote verify` would trust.
+ */
 function devCluster(): ClusterInUse | undefined {
   try {
     const tokenFile = join(devDirectory, 'admin.token');
+    const endpoints = endpointsIn(join(devDirectory, 'genesis.json'));
+    if (!endpoints.every((url) => isLoopback(new URL(url).hostname))) return undefined;
     return {
-      endpoints: endpointsIn(join(devDirectory, 'genesis.json')),
+      endpoints,
       from: `the cluster in ${devDirectory}`,
       ...(existsSync(tokenFile) ? { tokenFile } : {}),
     };
