@@ -19,11 +19,24 @@ x-node: &node
 # A node that joins has no settings yet. Give a node others in `nodes.env` or `node-N.env`.
 x-settings: &settings
   QUORATE_AUTH: token
-  QUORATE_HTTP_HOST: 0.0.0.0
   QUORATE_PEER_HOST: 0.0.0.0
 
+# A client uses TLS if the cluster has an authority, whose ca.pem then lies beside the token.
 x-client: &client
-  QUORATE_ENDPOINTS: http://node-1:7401,http://node-2:7401,http://node-3:7401
+  <<: *quorate
+  entrypoint:
+    - tini
+    - -s
+    - --
+    - sh
+    - -ec
+    - &find-cluster |
+      ca=$${QUORATE_CA:-$${QUORATE_TOKEN_FILE%/*}/ca.pem} scheme=http
+      if [ -e "$$ca" ]; then export QUORATE_CA="$$ca" scheme=https; fi
+      export QUORATE_ENDPOINTS="$${QUORATE_ENDPOINTS:-$$scheme://node-1:7401,$$scheme://node-2:7401,$$scheme://node-3:7401}"
+      exec "$$0" "$$@"
+    - quorate
+  healthcheck: { disable: true }
 
 services:
   # Builds the image for all, and founds the cluster, once.
@@ -44,7 +57,7 @@ services:
     environment:
       <<: *settings
       QUORATE_DATA_DIR: /var/lib/quorate/cluster/node-1
-      QUORATE_ADVERTISE_HTTP: http://node-1:7401
+      QUORATE_HTTP_HOST: node-1
       QUORATE_ADVERTISE_PEER: node-1:7501
     env_file: [{ path: nodes.env, required: false }, { path: node-1.env, required: false }]
     ports: ['127.0.0.1:7401:7401']
@@ -54,7 +67,7 @@ services:
     environment:
       <<: *settings
       QUORATE_DATA_DIR: /var/lib/quorate/cluster/node-2
-      QUORATE_ADVERTISE_HTTP: http://node-2:7401
+      QUORATE_HTTP_HOST: node-2
       QUORATE_ADVERTISE_PEER: node-2:7501
     env_file: [{ path: nodes.env, required: false }, { path: node-2.env, required: false }]
     ports: ['127.0.0.1:7402:7401']
@@ -64,7 +77,7 @@ services:
     environment:
       <<: *settings
       QUORATE_DATA_DIR: /var/lib/quorate/cluster/node-3
-      QUORATE_ADVERTISE_HTTP: http://node-3:7401
+      QUORATE_HTTP_HOST: node-3
       QUORATE_ADVERTISE_PEER: node-3:7501
     env_file: [{ path: nodes.env, required: false }, { path: node-3.env, required: false }]
     ports: ['127.0.0.1:7403:7401']
@@ -77,7 +90,7 @@ services:
     environment:
       <<: *settings
       QUORATE_DATA_DIR: /var/lib/quorate/cluster/node-4
-      QUORATE_ADVERTISE_HTTP: http://node-4:7401
+      QUORATE_HTTP_HOST: node-4
       QUORATE_ADVERTISE_PEER: node-4:7501
     env_file: [{ path: nodes.env, required: false }, { path: node-4.env, required: false }]
     ports: ['127.0.0.1:7404:7401']
@@ -88,47 +101,43 @@ services:
     environment:
       <<: *settings
       QUORATE_DATA_DIR: /var/lib/quorate/cluster/node-5
-      QUORATE_ADVERTISE_HTTP: http://node-5:7401
+      QUORATE_HTTP_HOST: node-5
       QUORATE_ADVERTISE_PEER: node-5:7501
     env_file: [{ path: nodes.env, required: false }, { path: node-5.env, required: false }]
     ports: ['127.0.0.1:7405:7401']
 
-  # Gives the worker a token of its own: once, and again if that is old, or older than the administrator's.
+  # Gives the worker the authority's certificate, and a token of its own: once, and again if that is old,
+  # or older than the administrator's.
   token:
-    <<: *quorate
-    entrypoint: [sh, -ec]
+    <<: *client
+    entrypoint: [sh, -ec, *find-cluster, sh, -ec]
     command:
       - |
+        [ ! -e cluster/ca.pem ] || cp cluster/ca.pem /etc/quorate
         [ -z "$$(find /etc/quorate -name worker.token -size +0 -mtime -300 -newer "$$QUORATE_TOKEN_FILE")" ] || exit 0
         quorate status --wait 2m
         quorate token create --can work --agent 'worker-*' --ttl 365d > /etc/quorate/worker.token
     environment:
-      <<: *client
       QUORATE_TOKEN_FILE: /var/lib/quorate/cluster/admin.token
     volumes: ['data:/var/lib/quorate', 'tokens:/etc/quorate']
-    healthcheck: { disable: true }
     depends_on: [node-1, node-2, node-3]
 
   worker:
-    <<: *quorate
+    <<: *client
     command: [agent, run, --id, worker-1, --capabilities, text, --exec, wc -w]
     environment:
-      <<: *client
       QUORATE_TOKEN_FILE: /etc/quorate/worker.token
     volumes: ['tokens:/etc/quorate:ro']
     restart: unless-stopped
-    healthcheck: { disable: true }
     depends_on:
       token: { condition: service_completed_successfully }
 
   # For commands as the administrator: `docker compose run --rm cli status`.
   cli:
-    <<: *quorate
+    <<: *client
     profiles: [cli]
     environment:
-      <<: *client
       QUORATE_TOKEN_FILE: /var/lib/quorate/cluster/admin.token
-    healthcheck: { disable: true }
 
   prometheus:
     image: prom/prometheus:v3.5.0

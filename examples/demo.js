@@ -50,9 +50,13 @@ async function portRange(size) {
   }
 }
 
+/** The nodes ask for it where the system can't tell them who connects, as on macOS. */
+const token = () => readFileSync(join(directory, 'admin.token'), 'utf8').trim();
+const headers = () => ({ 'content-type': 'application/json', authorization: `Bearer ${token()}` });
+
 async function get(endpoint, path, timeoutMs = 2000) {
   try {
-    const response = await fetch(endpoint + path, { signal: AbortSignal.timeout(timeoutMs) });
+    const response = await fetch(endpoint + path, { headers: headers(), signal: AbortSignal.timeout(timeoutMs) });
     return response.ok ? await response.json() : undefined;
   } catch {
     return undefined;
@@ -78,6 +82,7 @@ async function startNodes() {
 
 function startWorker(name, capabilities, endpoints) {
   const child = spawn(process.execPath, [join(here, 'worker.js'), name, capabilities, ...endpoints], {
+    env: { ...process.env, QUORATE_TOKEN: token() },
     stdio: ['ignore', 'ignore', 'pipe'],
   });
   child.stderr.on('data', (data) => {
@@ -112,7 +117,7 @@ async function killLeader(endpoints, nodes) {
   while (servingMs === undefined && performance.now() < deadlineMs) {
     const answer = await fetch(`${survivors[0]}/v1/kv/demo/after-the-kill`, {
       method: 'PUT',
-      headers: { 'content-type': 'application/json' },
+      headers: headers(),
       body: JSON.stringify({ value: 'served' }),
       signal: AbortSignal.timeout(3000),
     }).catch(() => undefined);
@@ -123,7 +128,7 @@ async function killLeader(endpoints, nodes) {
 
 /** Counts the tasks that have ended. The client goes on at another node when its own is killed. */
 function countEnds(endpoints, bodies) {
-  const client = createClient({ endpoints });
+  const client = createClient({ endpoints, token: token() });
   const ends = { count: 0 };
   const results = bodies.map(({ id }) => client.tasks.result(id).finally(() => ends.count++));
   // `report` judges how they ended.
@@ -158,7 +163,7 @@ async function main() {
   }));
   const submitted = await fetch(`${endpoints[0]}/v1/tasks`, {
     method: 'POST',
-    headers: { 'content-type': 'application/json' },
+    headers: headers(),
     body: JSON.stringify(bodies),
   });
   if (!submitted.ok) throw new Error(`the tasks were not taken: ${await submitted.text()}`);

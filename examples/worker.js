@@ -7,7 +7,7 @@ import { countWords } from './count-words.js';
 const [id, capabilities, ...endpoints] = process.argv.slice(2);
 
 const worker = createWorker({
-  client: createClient({ endpoints }),
+  client: createClient({ endpoints, token: process.env.QUORATE_TOKEN }),
   agent: { id, capabilities: capabilities.split(','), concurrency: 2, ttlMs: 2000 },
   onError: (error) => process.stderr.write(`${String(error)}\n`),
 });

@@ -58,7 +58,13 @@ export async function startApi(
   if (options.asksTokens === undefined && !isLoopback(options.host))
     throw new RangeError(`host ${options.host} is reachable by others; pass asksTokens: true, or false to let everybody in`);
   const access = { asksTokens: false, operatorToken: randomUUID(), hasOpenMetrics: false, allowedHosts: [], allowedOrigins: [] };
-  return await server().startApi(node, { ...access, diagnostics: () => ({}), onLeft: () => {}, ...options });
+  return await server().startApi(node, {
+    ...access,
+    isOpen: options.asksTokens === false,
+    diagnostics: () => ({}),
+    onLeft: () => {},
+    ...options,
+  });
 }
 
 interface StateInTerm extends SavedState {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DevCluster, type UpOptions } from '../dev/dev-cluster.ts';
 import { freeRange } from '../node/addresses.ts';
+import { admitOwnClients } from './open-nodes.ts';
 
 interface ClusterPlan extends Partial<UpOptions> {
   readonly executable: string;
@@ -20,6 +21,7 @@ export async function withChaosCluster<Figures extends { readonly violations: re
   { executable, interrupt, found, ...plan }: ClusterPlan,
   run: (cluster: DevCluster, endpoints: readonly string[]) => Promise<Figures>,
 ): Promise<Figures & { readonly directory: string | null }> {
+  admitOwnClients();
   const directory = await mkdtemp(join(tmpdir(), 'quorate-chaos-'));
   const cluster = new DevCluster(directory, executable, interrupt);
   let isKept = false;

@@ -138,8 +138,9 @@ class GrowingCluster {
       );
       const [http, peer] = [String(this.#httpPort + number - 1), String(this.#peerPort + number - 1)];
       const at = ['--data-dir', join(this.#directory, name), '--http-port', http, '--peer-port', peer];
-      const args = ['start', ...at, '--join', this.endpoints[0] ?? '', '--token', token, ...this.#timing];
-      this.#joined.set(name, spawn(process.execPath, [this.#options.executable, ...args], { stdio: 'ignore' }));
+      const args = ['start', ...at, '--join', this.endpoints[0] ?? '', ...this.#timing];
+      const env = { ...process.env, QUORATE_JOIN_TOKEN: token };
+      this.#joined.set(name, spawn(process.execPath, [this.#options.executable, ...args], { env, stdio: 'ignore' }));
       await this.#until(`${name} to vote`, async () => (await this.#members()).some((member) => member.name === name && member.voter));
     }
   }

@@ -71,7 +71,7 @@ class SnapshotBench {
   async begin(): Promise<void> {
     const peerPort = await this.#link(this.#port + 1);
     await initCluster({ nodes: 1, directory: join(this.#directory, 'founder'), httpPort: this.#port, peerPort });
-    this.#start(join(this.#directory, 'founder', 'node-1'), '--peer-port', `${this.#port + 1}`);
+    this.#start(join(this.#directory, 'founder', 'node-1'), {}, '--peer-port', `${this.#port + 1}`);
     await this.#until(async () => (await this.#status(this.#leader))?.role === 'leader');
   }
 
@@ -113,10 +113,7 @@ class SnapshotBench {
     const peerPort = await this.#link(port + 1);
     this.#start(
       join(this.#directory, name),
-      '--join',
-      this.#leader,
-      '--token',
-      token,
+      { QUORATE_JOIN: this.#leader, QUORATE_JOIN_TOKEN: token },
       '--http-port',
       `${port}`,
       '--peer-port',
@@ -151,9 +148,9 @@ class SnapshotBench {
     return link.port;
   }
 
-  #start(dataDir: string, ...flags: string[]): void {
+  #start(dataDir: string, variables: Readonly<Record<string, string>>, ...flags: string[]): void {
     const args = [this.#context.executable, 'start', '--data-dir', dataDir, '--stop-on-stdin-end', '--log-level', 'warn', ...flags];
-    this.#nodes.push(spawn(process.execPath, args, { stdio: ['pipe', 'ignore', 'inherit'] }));
+    this.#nodes.push(spawn(process.execPath, args, { env: { ...process.env, ...variables }, stdio: ['pipe', 'ignore', 'inherit'] }));
   }
 
   /** Writes continuously until the returned function is called, which returns the slowest write. */

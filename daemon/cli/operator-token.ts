@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { messageOf, usageError } from './errors.ts';
@@ -27,6 +28,9 @@ export async function operatorToken(dataDir: string): Promise<string> {
 /** File in which a running node says where its client port is. Any voter can change the address in the log. */
 export const urlFile = 'operator.url';
 
+/** File beside it with the certificate of the node's authority, if the node has one. */
+export const trustFile = 'operator-ca.pem';
+
 /** @throws CliError if the node has not written it. */
 export function urlIn(dataDir: string): string {
   try {
@@ -34,6 +38,11 @@ export function urlIn(dataDir: string): string {
   } catch (error) {
     throw usageError(`the node's address can't be read: ${messageOf(error)}`, 'give its URL with --endpoints, and no name of a member');
   }
+}
+
+export function trustIn(dataDir: string): string | undefined {
+  const path = join(dataDir, trustFile);
+  return existsSync(path) ? path : undefined;
 }
 
 /** True if a connection to this URL passes no network. */

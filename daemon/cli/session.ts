@@ -13,7 +13,7 @@ import type { Context } from './context.ts';
 import { messageOf, usageError } from './errors.ts';
 import { Http } from './http.ts';
 import { noteMissing } from './missing-cells.ts';
-import { isOfThisMachine, readToken, tokenIn, urlIn } from './operator-token.ts';
+import { isOfThisMachine, readToken, tokenIn, trustIn, urlIn } from './operator-token.ts';
 import { Printer } from './output.ts';
 import { type ClientSettings, clientSettings, type GlobalFlags, misspelledVariables, withoutSettings } from './settings.ts';
 import { readSettingsSync } from './user-file.ts';
@@ -69,6 +69,7 @@ export function openOperatorSession(command: Command, context: Context, isNamed 
   if (dataDir === undefined) return sessionOf(command.optsWithGlobals(), context, {});
   return sessionOf(command.optsWithGlobals(), context, {
     ownToken: tokenIn(dataDir),
+    ownCa: trustIn(dataDir),
     only: isNamed || endpoints === undefined ? urlIn(dataDir) : undefined,
   });
 }
@@ -84,9 +85,16 @@ const contextAdvice =
 
 const tokenFileAdvice = 'name a file that this user may read, in QUORATE_TOKEN_FILE or with `quorate context add --token-file`';
 
+/** The facts in the data directory of a node. */
+interface OwnNode {
+  readonly ownToken?: string;
+  readonly ownCa?: string | undefined;
+  readonly only?: string | undefined;
+}
+
 /** `operator` is set if the session means one node, for which no other voter can stand in. */
-function sessionOf(flags: GlobalFlags, context: Context, operator?: { ownToken?: string; only?: string | undefined }): Session {
-  const { ownToken, only } = operator ?? {};
+function sessionOf(flags: GlobalFlags, context: Context, operator?: OwnNode): Session {
+  const { ownToken, ownCa, only } = operator ?? {};
   const { env, interrupt } = context;
   for (const warning of misspelledVariables(env)) context.err(`${warning}\n`);
   for (const remark of unitRemarks(env['QUORATE_TIMEOUT'] ?? '')) context.err(`QUORATE_TIMEOUT=${remark}\n`);
@@ -101,7 +109,7 @@ function sessionOf(flags: GlobalFlags, context: Context, operator?: { ownToken?:
   const isOperator = isOperatorToken(token);
   if (isOperator && endpoints.length > 1)
     throw usageError("an operator's token is for one node", 'name its URL with --endpoints; `quorate member list` shows them');
-  const certificates = tlsIn(flags, env, cluster);
+  const certificates = tlsIn(flags, env, { ...cluster, ca: ownCa ?? cluster.ca });
   // A node's certificate has the name by which others know it, and seldom the address on which it listens.
   const tls = only !== undefined && isOfThisMachine(only) ? { ...certificates, checkServerIdentity: () => undefined } : certificates;
   const memory = voterMemoryOf(cluster, env);

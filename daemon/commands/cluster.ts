@@ -52,7 +52,7 @@ export function addClusterCommands(program: Command, context: Context): void {
     .option(...cellsOption)
     .optionsGroup('Directory and addresses:')
     .option('--dir <dir>', 'new or empty directory (required, except with -o k8s-secret)')
-    .option('--hosts <hosts>', 'comma-separated machine of each node; all then have the same ports and ask for tokens', hostList)
+    .option('--hosts <hosts>', 'comma-separated machine of each node; all then have the same ports, ask for tokens and use TLS', hostList)
     .option('--http-port <port>', 'client port of the first node; the others use the next ones', port, 7401)
     .option('--peer-port <port>', 'peer port of the first node; the others use the next ones', port, 7501)
     .optionsGroup('Kubernetes:')
@@ -89,6 +89,8 @@ export function addClusterCommands(program: Command, context: Context): void {
       member.nodeId,
     ]);
     if (printer.format === 'table' && regions !== undefined) printer.note(`Layout: ${textOfLayout(regions.layout)}`);
+    if (printer.format === 'table' && plan.hosts !== undefined)
+      printer.note(`Clients need: export QUORATE_CA=${dir}/ca.pem QUORATE_TOKEN_FILE=${dir}/admin.token`);
     const copy = plan.hosts === undefined ? '' : "move each node's directory to its machine, and there: ";
     if (printer.format === 'table') printer.note(`Next: ${copy}quorate start --data-dir ${dir}/node-1`);
     return undefined;

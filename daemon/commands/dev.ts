@@ -1,4 +1,6 @@
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { canTellOwners } from '../../src/api/port/socket-owners.ts';
 import { devDirectory } from '../../src/client/contexts/cluster-choice.ts';
 import { regionOf } from '../../src/placement/layout.ts';
 import { duration, formerly, port, wholeNumber } from '../cli/arguments.ts';
@@ -6,6 +8,7 @@ import { cellsOption } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { interrupted, usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
+import { adminTokenFile } from '../cli/operator-token.ts';
 import { visible } from '../cli/output.ts';
 import { type RegionFlags, regionPlanOf, withRegionOptions } from '../cli/regions.ts';
 import { openSession, printerOf } from '../cli/session.ts';
@@ -185,7 +188,6 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
     ...(electionTimeout === undefined ? [] : ['--election-timeout', `${electionTimeout}ms`]),
     ...(votesAutoApprove === undefined ? [] : ['--votes-auto-approve', votesAutoApprove]),
     ...(flags.traceSample === undefined ? [] : ['--trace-sample', flags.traceSample]),
-    ...(flags.notifyUrl === undefined ? [] : ['--notify-url', flags.notifyUrl]),
     ...(flags.allowChaos === true ? ['--allow-chaos', 'true'] : []),
   ];
   const { rtt: rttMs } = flags;
@@ -201,6 +203,7 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
     regions: regionPlanOf(flags),
     rttMs,
     startFlags,
+    notifyUrl: flags.notifyUrl,
     detach,
   });
   const rows = statuses.map(({ name, nodeId, role, term, members, cell }) => {
@@ -233,8 +236,10 @@ async function up(cluster: DevCluster, flags: UpFlags, command: Command, context
     const variable = flags.dir === devDirectory ? 'QUORATE_CONTEXT=dev' : `QUORATE_ENDPOINTS=${first}`;
     printer.note(`Commands and programs ask the context ${asked.context}, not this cluster. For this shell: export ${variable}`);
   }
+  if (!isDefault && !canTellOwners())
+    printer.note(`Its nodes ask for a token. For this shell: export QUORATE_TOKEN_FILE=${resolve(flags.dir, adminTokenFile)}`);
   if (printer.format === 'table') printer.note(`Next: quorate status${isDefault ? '' : ` --endpoints ${first}`}`);
-  if (printer.format === 'table') printer.note(`Dashboard: ${first}/ui/`);
+  if (printer.format === 'table') printer.note(`Dashboard: ${canTellOwners() ? `${first}/ui/` : 'quorate ui'}`);
   if (detach) return;
   if (printer.format === 'table') printer.note('Ctrl-C stops the cluster.');
   await cluster.untilDown();

@@ -100,7 +100,11 @@ function addRestore(snapshot: Command, context: Context): void {
     async (file: string, flags: Omit<RestorePlan, 'file'> & RecoveryFlags, command: Command) => {
       const printer = printerOf(command, context);
       const { restoreCluster } = await clusters();
-      const { genesis, leftOut, history } = await restoreCluster({ ...flags, file, recovery: await recoveryOf(flags) });
+      const { genesis, leftOut, history, asksTokens, hasAuthority } = await restoreCluster({
+        ...flags,
+        file,
+        recovery: await recoveryOf(flags),
+      });
       const answer = {
         clusterId: genesis.clusterId,
         dataDir: flags.dataDir,
@@ -117,7 +121,9 @@ function addRestore(snapshot: Command, context: Context): void {
       if (leftOut.length > 0) printer.note(`Not in the file: ${leftOut.join(', ')}. Store them again with \`quorate secret put\``);
       if (genesis.recovery === undefined)
         printer.note('It has no recovery keys, and can get none later. To have some, restore again with --recovery-keys');
-      printer.note(`It has no tokens, and asks for none. To ask for them, set auth = "token" in ${flags.dataDir}/node.toml`);
+      if (hasAuthority) printer.note(`It uses TLS with a new authority. Give clients ${flags.dataDir}/ca.pem`);
+      if (asksTokens)
+        printer.note(`It asks for new tokens. Once it runs: quorate token create --can admin --ttl 30d --data-dir ${flags.dataDir}`);
       printer.note(`Next: quorate start --data-dir ${flags.dataDir}`);
     },
   );

@@ -21,6 +21,8 @@ const recordSchema = z.strictObject({
   nodes: z.array(z.strictObject({ name: z.string(), pid: z.int().positive(), http: z.string() })),
   /** Arguments of every node, for `restart`. */
   startFlags: z.array(z.string()),
+  /** Settings of every node that are no arguments, because all users can read those. */
+  variables: z.record(z.string(), z.string()).optional(),
 });
 
 type DevRecord = z.infer<typeof recordSchema>;
@@ -46,6 +48,7 @@ export interface UpOptions {
   /** The round trip between two regions. */
   readonly rttMs?: number | undefined;
   readonly startFlags: readonly string[];
+  readonly notifyUrl?: string | undefined;
   /** Whether the daemons outlive this process. */
   readonly detach: boolean;
 }
@@ -90,12 +93,17 @@ export class DevCluster {
     const members = cells.flatMap((genesis) => genesis.members);
     await checkFree(members.flatMap(({ http, peer }) => [new URL(http).host, peer]));
     const delay = options.rttMs === undefined ? [] : ['--dev-rtt', `${options.rttMs}ms`];
-    const record: DevRecord = { nodes: [], startFlags: [...options.startFlags, ...delay] };
+    const isOpen = process.env['QUORATE_INSECURE_OPEN'];
+    const record: DevRecord = {
+      nodes: [],
+      startFlags: [...options.startFlags, ...delay, ...(isOpen ? ['--insecure-open', isOpen] : [])],
+      ...(options.notifyUrl !== undefined && { variables: { QUORATE_NOTIFY_URL: options.notifyUrl } }),
+    };
     this.#isDetached = options.detach;
     await this.#setFaults(members.map(({ name }) => name));
     try {
       for (const member of members) {
-        record.nodes.push({ name: member.name, pid: await this.#spawn(member.name, record.startFlags), http: member.http });
+        record.nodes.push({ name: member.name, pid: await this.#spawn(member.name, record), http: member.http });
         this.#write(record);
       }
       const statuses: Status[] = [];
@@ -180,7 +188,7 @@ export class DevCluster {
       if (this.#isAlive(node)) signalIfThere(node.pid, 'SIGKILL');
       await this.#gone([node], stopMs);
     }
-    const started = { ...node, pid: await this.#spawn(node.name, record.startFlags, executable) };
+    const started = { ...node, pid: await this.#spawn(node.name, record, executable) };
     this.#note(started);
     const endMs = performance.now() + readyMs;
     while ((await this.#status(started)) === undefined) await this.#nextPoll([started], endMs);
@@ -317,7 +325,7 @@ export class DevCluster {
     return genesis;
   }
 
-  async #spawn(name: string, startFlags: readonly string[], executable = this.#executable): Promise<number> {
+  async #spawn(name: string, { startFlags, variables }: DevRecord, executable = this.#executable): Promise<number> {
     const dataDir = join(this.#directory, name);
     await makeDirectory(dataDir, 0o700);
     const log = await open(this.#logPath(name), 'a');
@@ -335,7 +343,7 @@ export class DevCluster {
       // stdin pipe closes when this process ends, even if it is killed.
       const child = spawn(process.execPath, args, {
         detached: true,
-        env: { ...withoutSettings(process.env), [logVariable]: this.#logPath(name) },
+        env: { ...withoutSettings(process.env), ...variables, [logVariable]: this.#logPath(name) },
         stdio: [this.#isDetached ? 'ignore' : 'pipe', log.fd, log.fd],
       });
       await new Promise<void>((onSpawn, onError) => {
@@ -406,7 +414,7 @@ export class DevCluster {
 
   #write(record: DevRecord): void {
     const path = `${this.#recordPath}.${process.pid}`;
-    writeFileSync(path, `${JSON.stringify(record, undefined, 2)}\n`);
+    writeFileSync(path, `${JSON.stringify(record, undefined, 2)}\n`, { mode: 0o600 });
     renameSync(path, this.#recordPath);
   }
 }

@@ -7,7 +7,7 @@ import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { fillDirectory, makeDirectory } from '../cli/files.ts';
 import { advertisedAddresses } from '../node/addresses.ts';
-import { createAuthority } from '../node/certificates.ts';
+import { authorityFile, caFile, newAuthorityFiles } from '../node/authority-files.ts';
 import { settingsOf } from '../node/config.ts';
 import { markUnused } from '../node/founding-files.ts';
 import { createKey, privateMode, withChecksum } from '../node/genesis.ts';
@@ -15,7 +15,7 @@ import { nodeToml } from '../node/keys.ts';
 import { clusterOf } from '../node/new-cluster.ts';
 import { takeOverDev } from './from-dev.ts';
 import { clusterFiles, commitDraft, type Membership, writeRecord } from './home.ts';
-import { authorityFile, choosePorts, defaultMachineName, machineKeys, type NodeChoices } from './node-plan.ts';
+import { choosePorts, defaultMachineName, machineKeys, type NodeChoices } from './node-plan.ts';
 
 export interface FoundingChoices extends NodeChoices {
   readonly guardMembership?: boolean;
@@ -53,9 +53,9 @@ export async function foundOwnCluster(choices: FoundingChoices, devFolder: strin
         : clusterOf(founder, guardMembership);
     if (devFolder === undefined) await markUnused(draft.node);
     else await takeOverDev(devFolder, { dataDir: draft.node, genesis, nodeId }, context);
-    const { cert, key } = await createAuthority(Date.now());
-    await writeDurably(join(draft.node, authorityFile), cert + key);
-    await writeDurably(draft.ca, cert, 0o644);
+    const authority = await newAuthorityFiles();
+    await writeDurably(join(draft.node, authorityFile), authority[authorityFile]);
+    await writeDurably(draft.ca, authority[caFile], 0o644);
     for (const path of [draft.genesis, join(draft.node, keys.genesis)]) await writeRecord(path, genesis);
     await writeDurably(join(draft.node, 'node.toml'), nodeToml(keys), 0o644);
   });

@@ -17,12 +17,13 @@ import { ApiError, Http } from '../cli/http.ts';
 import { isOfThisMachine } from '../cli/operator-token.ts';
 import { noteTo } from '../cli/output.ts';
 import { bareHostOf } from '../node/addresses.ts';
+import { authorityFile } from '../node/authority-files.ts';
 import { nodeToml } from '../node/keys.ts';
 import { checkClock } from './clock-check.ts';
 import { answerMs, type Contact, findContact } from './first-contact.ts';
 import { clusterFiles, type ClusterFiles, commitDraft, type Membership } from './home.ts';
 import type { Invitation } from './invitation.ts';
-import { advertisingKeys, authorityFile, choosePorts, defaultMachineName, machineKeys, type NodeChoices, openKeys } from './node-plan.ts';
+import { advertisingKeys, choosePorts, defaultMachineName, machineKeys, type NodeChoices, openKeys } from './node-plan.ts';
 
 export interface JoinChoices extends NodeChoices {
   /** The address by which the others reach this machine's node. */

@@ -1,6 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { hostname } from 'node:os';
 import { checkFree, hostPort } from '../node/addresses.ts';
+import { authorityFile } from '../node/authority-files.ts';
 import { mergedKeys } from '../node/config.ts';
 import type { NodeKeys } from '../node/keys.ts';
 
@@ -12,9 +13,6 @@ export interface NodeChoices {
 }
 
 type Ports = Pick<NodeKeys, 'http-port' | 'peer-port'>;
-
-/** File in a node's data directory with the certificate and key of the cluster's authority. */
-export const authorityFile = 'authority.pem';
 
 /** The first label of the host name, as far as a machine's name may have its characters. */
 export const defaultMachineName = (): string =>

@@ -11,13 +11,14 @@ import { tokenIn, urlFile } from '../cli/operator-token.ts';
 import { usualTimeoutMs, withoutSettings } from '../cli/settings.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { bareHostOf, localUrl } from '../node/addresses.ts';
+import { authorityFile } from '../node/authority-files.ts';
 import { mergedKeys, settingsOf } from '../node/config.ts';
 import { awaitMembersFile } from '../node/founding-files.ts';
 import { type NodeKeys, withKeys } from '../node/keys.ts';
 import { Background, pollMs } from './background.ts';
 import type { Vantage } from './cluster-survey.ts';
 import { type ClusterFiles, clusterFiles } from './home.ts';
-import { advertisingKeys, authorityFile, openKeys } from './node-plan.ts';
+import { advertisingKeys, openKeys } from './node-plan.ts';
 
 /** Time for an election, or for a change of the members, on a busy machine. */
 const settleMs = 30_000;

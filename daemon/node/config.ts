@@ -31,7 +31,7 @@ export interface NodeSettings {
   readonly hasOpenMetrics: boolean;
   readonly isOperatorAdmin: boolean;
   readonly ui: NodeKeys['ui'];
-  /** Lets others than local programs in without a token. */
+  /** Lets everybody in without a token, and not only the node's own user. */
   readonly isOpen: boolean;
   readonly peerHost: string;
   readonly peerPort: number;
@@ -57,7 +57,7 @@ export interface NodeSettings {
   /** Lets administrators put faults on this node. */
   readonly allowsChaos: boolean;
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
-  /** Lets every local program act as the node's operator. */
+  /** Lets every administrator act as the node's operator. */
   readonly isToy: boolean;
 }
 
@@ -136,8 +136,6 @@ export function keysWithOrigins(sources: NodeConfigSources): { readonly keys: No
   const { 'http-tls-cert': cert, 'http-tls-key': key, 'http-tls-client-ca': clientCa } = parsed.data;
   if ((cert === undefined) !== (key === undefined) || (clientCa !== undefined && cert === undefined))
     throw usageError('TLS needs both http-tls-cert and http-tls-key', 'set both, or none of the http-tls keys');
-  if (cert !== undefined && parsed.data['http-tls-authority'] !== undefined)
-    throw usageError('http-tls-cert and http-tls-authority exclude each other', 'set one of them');
   return { keys: parsed.data, origins };
 }
 
@@ -195,8 +193,8 @@ export function settingsOf(keys: NodeKeys): NodeSettings {
 
 function tlsFilesOf(keys: NodeKeys): NodeSettings['httpTls'] {
   const { 'http-tls-cert': cert, 'http-tls-key': key, 'http-tls-client-ca': clientCa, 'http-tls-authority': authority } = keys;
-  if (authority !== undefined) return { authority };
-  return cert === undefined || key === undefined ? undefined : { cert, key, clientCa };
+  if (cert !== undefined && key !== undefined) return { cert, key, clientCa };
+  return authority === undefined ? undefined : { authority };
 }
 
 function unknownKey(written: string, near: string | undefined, nameOf: Layer['nameOf']): Error {

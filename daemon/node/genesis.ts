@@ -26,6 +26,7 @@ import { adminTokenFile } from '../cli/operator-token.ts';
 import type { RegionPlan } from '../cli/regions.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { hostPort } from './addresses.ts';
+import { authorityFile, newAuthorityFiles, writeAuthorityFiles } from './authority-files.ts';
 import { recordOf, writeCells } from './cells.ts';
 import { markUnused } from './founding-files.ts';
 import { nodeToml } from './keys.ts';
@@ -146,14 +147,14 @@ export interface ClusterPlan {
   /** Client port of the first node. The others use the next ones. */
   readonly httpPort: number;
   readonly peerPort: number;
-  /** The machine of each node. With them, all nodes have the same ports and ask for tokens. Default: loopback. */
+  /** The machine of each node. With them, all nodes have the same ports, tokens and TLS. Default: loopback. */
   readonly hosts?: readonly string[] | undefined;
   /** Whether changes of 4 or more voters need a certificate. Default: yes with 4 or more founders. */
   readonly guardMembership?: boolean | undefined;
   /** Has as many nodes as `nodes`. They are numbered region by region. */
   readonly regions?: RegionPlan | undefined;
   readonly recovery?: Genesis['recovery'];
-  /** For development: every local program may act as the operator of these nodes. */
+  /** For development: every administrator may act as the operator of these nodes. */
   readonly isToy?: boolean;
 }
 
@@ -177,6 +178,7 @@ async function newKey(): Promise<{ readonly id: NodeId; readonly key: string }> 
 
 interface Place {
   readonly name: string;
+  readonly scheme: 'http' | 'https';
   readonly host: string;
   readonly httpPort: number;
   readonly peerPort: number;
@@ -194,7 +196,7 @@ async function foundCluster(
   const members = nodes.map((node): Genesis['members'][number] => ({
     nodeId: node.id,
     name: node.name,
-    http: `http://${hostPort(node.host, node.httpPort)}`,
+    http: `${node.scheme}://${hostPort(node.host, node.httpPort)}`,
     peer: hostPort(node.host, node.peerPort),
     ...(node.seat && { labels: { region: node.seat.region } }),
     ...(node.seat?.isVoter === false && { voter: false }),
@@ -232,7 +234,13 @@ export async function foundCells(
 /** The settings of a node on a machine of its own. Its directory is copied there, so it has its own genesis. */
 const onItsOwn = (host: string) => {
   const everywhere = isIPv6(host) ? '::' : '0.0.0.0';
-  return { genesis: 'genesis.json', 'http-host': everywhere, 'peer-host': everywhere, auth: 'token' } as const;
+  return {
+    genesis: 'genesis.json',
+    'http-host': everywhere,
+    'peer-host': everywhere,
+    auth: 'token',
+    'http-tls-authority': authorityFile,
+  } as const;
 };
 
 /** The genesis of cell 0 has the usual name. */
@@ -251,6 +259,7 @@ function placesOf({ nodes: count, cells = 1, httpPort, peerPort, hosts, regions 
   return cellsFrom(0, cells).map((cell) =>
     Array.from({ length: count }, (_, i) => ({
       name: `node-${cell * count + i + 1}`,
+      scheme: hosts === undefined ? 'http' : 'https',
       host: hosts?.[i] ?? '127.0.0.1',
       httpPort: httpPort + cell * portsOfCell + (i % portsOfCell),
       peerPort: peerPort + cell * portsOfCell + (i % portsOfCell),
@@ -260,8 +269,8 @@ function placesOf({ nodes: count, cells = 1, httpPort, peerPort, hosts, regions 
 }
 
 /**
- * Creates the genesis of each cell, the administrator's token of all, and a data directory for each node. Returns the
- * geneses.
+ * Creates the genesis of each cell, the administrator's token of all, and a data directory for each node. With `hosts`,
+ * also the authority of all. Returns the geneses.
  *
  * @throws CliError if the directory isn't empty or the ports overlap.
  */
@@ -271,6 +280,7 @@ export async function initCells(plan: ClusterPlan): Promise<readonly Genesis[]> 
   return await fillDirectory(directory, privateMode, async () => {
     const { cells, tokenText } = await foundCells(places, plan);
     const geneses = cells.map(({ genesis }) => genesis);
+    const authority = hosts && (await newAuthorityFiles());
     for (const { number, genesis, nodes } of cells)
       for (const node of nodes) {
         const dataDir = join(directory, node.name);
@@ -287,9 +297,11 @@ export async function initCells(plan: ClusterPlan): Promise<readonly Genesis[]> 
         await markUnused(dataDir);
         await writeDurably(join(dataDir, 'node.toml'), nodeToml({ ...keys, ...place }), 0o644);
         if (hosts !== undefined) await writeDurably(join(dataDir, 'genesis.json'), textOf(genesis), 0o644);
+        if (authority !== undefined) await writeAuthorityFiles(dataDir, authority);
         if (of > 1) await writeCells(dataDir, geneses.map(recordOf));
       }
     await writeDurably(join(directory, adminTokenFile), tokenText);
+    if (authority !== undefined) await writeAuthorityFiles(directory, authority);
     // That of cell 0 is written last: a directory without it is incomplete.
     for (const { number, genesis } of cells.toReversed())
       await writeDurably(join(directory, genesisFileOf(number)), textOf(genesis), 0o644);

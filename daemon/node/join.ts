@@ -13,6 +13,7 @@ import {
   writeDurably,
 } from '../../src/index.ts';
 import type { ClientTls } from '../../src/client/types.ts';
+import { isLoopback } from '../../src/core/loopback.ts';
 import { isTemporaryCode } from '../../src/core/retry.ts';
 import { isThere } from '../../src/storage/files.ts';
 import type { Context } from '../cli/context.ts';
@@ -20,14 +21,16 @@ import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
 import { ApiError, Http, pause } from '../cli/http.ts';
 import { readSettings } from '../cli/user-file.ts';
-import { checkFree, hostPort, joiningAddresses } from './addresses.ts';
+import { bareHostOf, checkFree, hostPort, joiningAddresses } from './addresses.ts';
+import { authorityFile } from './authority-files.ts';
 import { cellRecords, writeCells } from './cells.ts';
-import { settingsOf } from './config.ts';
+import { type NodeSettings, settingsOf } from './config.ts';
 import { createKey, makePrivate, parseGenesis, privateMode, readGenesis } from './genesis.ts';
 import { type NodeKeys, nodeToml, withKeys } from './keys.ts';
 import { isInRepair } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
 import { askRoster, parseRoster, readRoster, rosterFile, signedRosterSchema, writeRoster } from './roster.ts';
+import { readTls } from './tls.ts';
 
 export interface JoinOptions {
   /** URL of the client port of a member. */
@@ -56,7 +59,12 @@ const maxAnswerBytes = 16 * 2 ** 20;
  *
  * @throws CliError if the cluster refuses or can't be reached.
  */
-export async function joinCluster(dataDir: string, { url, token, tls }: JoinOptions, keys: NodeKeys, context: Context): Promise<boolean> {
+export async function joinCluster(
+  dataDir: string,
+  { url, token, tls: given }: JoinOptions,
+  keys: NodeKeys,
+  context: Context,
+): Promise<boolean> {
   if (await hasJoined(dataDir, token !== undefined)) return false;
   if (token === undefined && (await isFounder(dataDir, keys))) return false;
   if (token === undefined) throw usageError('a new node needs --token', 'create one with `quorate member token`');
@@ -64,6 +72,9 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   if (joinToken === undefined) throw usageError('--token is not a join token', 'create one with `quorate member token`');
   const settings = settingsOf(keys);
   const addresses = await joiningAddresses(settings, url);
+  checkEncrypted(url, addresses.http, settings);
+  const ca = given?.ca ?? (await readTls(dataDir, settings))?.authority?.cert;
+  const tls = ca === undefined ? given : { ...given, ca };
   // Checked before the cluster stores the addresses.
   await checkFree([hostPort(settings.peerHost, settings.peerPort)]);
   await makeDirectory(dataDir, privateMode);
@@ -92,6 +103,16 @@ export async function joinCluster(dataDir: string, { url, token, tls }: JoinOpti
   // Written last: it marks the directory as complete.
   await writeRoster(join(dataDir, rosterFile), signed.roster);
   return true;
+}
+
+/** @throws CliError if the node would be the one member at which tokens cross the network in plain text. */
+function checkEncrypted(clusterUrl: string, ownUrl: string, { advertiseHttp }: NodeSettings): void {
+  const isPlain = ownUrl.startsWith('http:') && advertiseHttp === undefined && !isLoopback(bareHostOf(ownUrl));
+  if (isPlain && new URL(clusterUrl).protocol === 'https:')
+    throw usageError(
+      'the cluster uses TLS, and this node has no certificate',
+      `copy ${authorityFile} from a member into the data directory, and set --http-tls-authority ${authorityFile}; or set --http-tls-cert`,
+    );
 }
 
 /** A founder that lost its store may know no other voter. With a token it then joins again. */

@@ -3,6 +3,7 @@ import { cellsFrom } from '../../src/core/cell.ts';
 import { seatsOf } from '../../src/placement/layout.ts';
 import { usageError } from '../cli/errors.ts';
 import { adminTokenFile } from '../cli/operator-token.ts';
+import { newAuthorityFiles } from './authority-files.ts';
 import { cellsFile, recordOf } from './cells.ts';
 import { type ClusterPlan, foundCells } from './genesis.ts';
 import { nodeDefaults } from './keys.ts';
@@ -30,15 +31,18 @@ export async function k8sSecret(plan: SecretPlan): Promise<string> {
       const seat = seats[i];
       const set = setOf(seat?.region, cell);
       const name = `${set}-${seat === undefined ? i : seat.number - 1}`;
-      return { name, host: `${name}.${set}${domain === undefined ? '-peers' : `.${domain}`}`, httpPort, peerPort, seat };
+      const host = `${name}.${set}${domain === undefined ? '-peers' : `.${domain}`}`;
+      return { name, scheme: 'https', host, httpPort, peerPort, seat } as const;
     }),
   );
   const { cells, tokenText } = await foundCells(places, plan);
   const book = of === 1 ? {} : { [cellsFile]: jsonOf({ cells: cells.map(({ genesis }) => recordOf(genesis)) }) };
+  // The chart takes the scheme of its URLs from here, so that no upgrade of the chart changes it.
+  const tls = { scheme: 'https', ...(await newAuthorityFiles()) };
   const secrets = cells.flatMap(({ number, genesis, nodes }) =>
     [...new Set(nodes.map(({ seat }) => seat?.region))].map((region) => {
       const keys = Object.fromEntries(nodes.filter(({ seat }) => seat?.region === region).map(({ name, key }) => [`${name}.key`, key]));
-      const stringData = { 'genesis.json': jsonOf(genesis), ...book, [adminTokenFile]: tokenText, ...keys };
+      const stringData = { 'genesis.json': jsonOf(genesis), ...book, [adminTokenFile]: tokenText, ...tls, ...keys };
       const metadata = { name: setOf(region, number), ...(region !== undefined && { labels: { 'quorate/region': region } }) };
       // Immutable, because a second `cluster init | kubectl apply` would replace the keys of a running cluster.
       return stringify({ apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', immutable: true, stringData });

@@ -160,9 +160,9 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
   'http-tls-client-ca': ['file', 'certificates (PEM) that must have signed those of clients'],
   'http-tls-authority': [
     'file',
-    'certificate and key (PEM) with which the node issues and renews its own certificate; `quorate up` makes it',
+    'certificate and key (PEM) with which the node issues and renews its own certificate, unless it has http-tls-cert',
   ],
-  auth: ['kind', 'what clients need: none, or token (see `quorate token create`)'],
+  auth: ['kind', "what clients need: token (see `quorate token create`), or none, which admits only the node's own user and root"],
   'insecure-open': ['boolean', 'true lets everybody who reaches http-host use the cluster without a token'],
   'metrics-open': ['boolean', 'true lets everybody who reaches http-host read /metrics without a token'],
   'operator-admin': [
@@ -202,7 +202,7 @@ export const keyHelp: Readonly<Record<NodeKey, readonly [value: string, help: st
   'notify-secret-file': ['file', "secret for a second signature of those requests besides the node's, relative to the data directory"],
   'allow-chaos': ['boolean', 'true lets administrators kill, pause and otherwise disturb this node with `quorate chaos`'],
   'log-level': ['level', 'debug, info, warn or error'],
-  toy: ['boolean', "true lets every local program act as the node's operator, for example cast its ballots; only for development"],
+  toy: ['boolean', "true lets every administrator act as the node's operator, for example cast its ballots; only for development"],
 };
 
 export const isNodeKey = (key: string): key is NodeKey => Object.hasOwn(keyHelp, key);

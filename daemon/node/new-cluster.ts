@@ -14,14 +14,16 @@ import {
   syncPath,
   writeDurably,
 } from '../../src/index.ts';
+import { isLoopback } from '../../src/core/loopback.ts';
 import { isThere } from '../../src/storage/files.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { fillDirectory } from '../cli/files.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { type Addresses, advertisedAddresses } from './addresses.ts';
+import { authorityFile, newAuthorityFiles, writeAuthorityFiles } from './authority-files.ts';
 import { type NodeSettings, nodeSettings } from './config.ts';
 import { createKey, makePrivate, privateMode, readGenesis } from './genesis.ts';
-import { nodeToml, withKeys } from './keys.ts';
+import { type NodeKeys, nodeToml, withKeys } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
 import { checkLinks, foreignIn, giveToOwner } from './owner.ts';
@@ -44,6 +46,8 @@ export interface Restored {
   /** Kinds of data that the file doesn't contain. */
   readonly leftOut: readonly string[];
   readonly history: HistoryContents | undefined;
+  readonly asksTokens: boolean;
+  readonly hasAuthority: boolean;
 }
 
 /**
@@ -56,10 +60,13 @@ export async function restoreCluster(
   load = loadFile,
 ): Promise<Restored> {
   if (!isName(node.name)) throw usageError(`${node.name} is not a name`, 'use letters, digits and . _ : @ -');
-  const addresses = addressesOf(node);
+  const hasAuthority = !isLoopback(node.httpHost);
+  const addresses = addressesOf({ ...node, httpTls: hasAuthority ? { authority: authorityFile } : undefined });
   const restored = await fillDirectory(dataDir, privateMode, async () => {
     const saved = await load(file);
+    const asksTokens = hasAuthority || hadTokens(saved);
     await makePrivate(dataDir);
+    if (hasAuthority) await writeAuthorityFiles(dataDir, await newAuthorityFiles());
     const nodeId = await createKey(join(dataDir, 'key'));
     const { configuration, leftOut = [] } = saved.header;
     const genesis = {
@@ -73,16 +80,21 @@ export async function restoreCluster(
     await foundStore({ dataDir, genesis, nodeId }, saved, earlierRecoveries);
     await writeDurably(join(dataDir, 'genesis.json'), jsonText(genesis), 0o644);
     const keys = { 'http-host': node.httpHost, 'http-port': node.httpPort, 'peer-host': node.peerHost, 'peer-port': node.peerPort };
+    const access: Partial<NodeKeys> = { auth: asksTokens ? 'token' : 'none', ...(hasAuthority && { 'http-tls-authority': authorityFile }) };
     // Written last, because a directory without it doesn't start.
-    await writeDurably(join(dataDir, 'node.toml'), nodeToml({ name: node.name, genesis: 'genesis.json', ...keys }), 0o644);
-    return { genesis, leftOut, history };
+    await writeDurably(join(dataDir, 'node.toml'), nodeToml({ name: node.name, genesis: 'genesis.json', ...keys, ...access }), 0o644);
+    return { genesis, leftOut, history, asksTokens, hasAuthority };
   });
   await giveToOwner(dataDir);
   return restored;
 }
 
+/** A cluster of `dev up` has the founders' token too, but doesn't ask for it. */
+const hadTokens = ({ header: { askedTokens }, state }: Awaited<ReturnType<typeof loadFile>>): boolean =>
+  askedTokens === true || [...state.tokens.all()].some(({ id }) => askedTokens === undefined || id !== 'admin');
+
 /** Replaces the advice to advertise another address, because a restore has no flags for that. */
-function addressesOf(node: Pick<RestorePlan, 'httpHost' | 'httpPort' | 'peerHost' | 'peerPort'>): Addresses {
+function addressesOf(node: Parameters<typeof advertisedAddresses>[0]): Addresses {
   try {
     return advertisedAddresses(node);
   } catch (error) {

@@ -3,14 +3,17 @@ import type { Authority } from '../../src/api/port/authority.ts';
 import type { Tls } from '../../src/api/port/client-port.ts';
 import { dayMs } from '../../src/state/bounds.ts';
 import { readSettings } from '../cli/user-file.ts';
-import { bareHostOf } from './addresses.ts';
+import { bareHostOf, isWildcard } from './addresses.ts';
 import type { NodeSettings } from './config.ts';
 import { interfaceAddresses, machineNames } from './machine-addresses.ts';
 
 // With `http-tls-authority`, a node issues its own certificate. That needs neither a majority nor room on the disk,
 // because the certificate stays in memory.
 
-export type HostSettings = Partial<Pick<NodeSettings, 'httpAllowedHosts' | 'advertiseHttp'>>;
+export type HostSettings = Partial<Pick<NodeSettings, 'httpHost' | 'httpAllowedHosts' | 'advertiseHttp'>> & {
+  /** The URL that the genesis has for this node. */
+  readonly foundingHttp?: string | undefined;
+};
 
 /** The latest certificate, and all that it depends on. */
 let issued: { readonly basis: string; readonly tls: Tls } | undefined;
@@ -31,8 +34,9 @@ const authorityOf = (pem: string): Authority => ({
   key: createPrivateKey(pem).export({ type: 'pkcs8', format: 'pem' }),
 });
 
-function hostsOf({ httpAllowedHosts = [], advertiseHttp }: HostSettings): readonly string[] {
-  const advertised = advertiseHttp === undefined ? [] : [bareHostOf(advertiseHttp)];
-  const hosts = ['localhost', '127.0.0.1', '::1', ...machineNames(), ...httpAllowedHosts, ...advertised, ...interfaceAddresses()];
+function hostsOf({ httpHost = 'localhost', httpAllowedHosts = [], advertiseHttp, foundingHttp }: HostSettings): readonly string[] {
+  const advertised = [advertiseHttp, foundingHttp].flatMap((url) => (url === undefined ? [] : bareHostOf(url)));
+  const named = [...httpAllowedHosts, ...advertised, ...(isWildcard(httpHost) ? [] : [httpHost])];
+  const hosts = ['localhost', '127.0.0.1', '::1', ...machineNames(), ...named, ...interfaceAddresses()];
   return [...new Set(hosts.filter((host) => /^[\w.:-]+$/.test(host)).map((host) => host.toLowerCase()))].toSorted();
 }

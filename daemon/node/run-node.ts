@@ -1,4 +1,4 @@
-import { rm } from 'node:fs/promises';
+import { rm, stat } from 'node:fs/promises';
 import type { Server } from 'node:http';
 import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -20,8 +20,9 @@ import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
+import { takeToken } from '../cli/token-flag.ts';
 import { bareHostOf, cannotListen, hostPort, localUrl, ownHostNames } from './addresses.ts';
-import { urlFile } from '../cli/operator-token.ts';
+import { trustFile, urlFile } from '../cli/operator-token.ts';
 import { Announcer, type AnnouncerParts } from './announcer.ts';
 import { CellKeeper, recordOf } from './cells.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
@@ -30,7 +31,7 @@ import { awaitRepair, readFounding, type RepairParts } from './empty-founder.ts'
 import { Faults } from './faults/faults.ts';
 import { faultsFile, followFaults } from './faults/link-faults.ts';
 import { unusedFile } from './founding-files.ts';
-import { readGenesis } from './genesis.ts';
+import { makePrivate, readGenesis } from './genesis.ts';
 import { joinCluster, joinedGenesis, type JoinOptions } from './join.ts';
 import { type NodeKeys, shownKeys } from './keys.ts';
 import { createLogger, logLines } from './logger.ts';
@@ -111,7 +112,7 @@ export async function runNode(
       onLeft: (why) => end.stop(why),
       onPromotion: succession.take,
     });
-    await noteUrl(dataDir, localUrl(settings, api.port));
+    await noteClientPort(dataDir, settings, api.port).catch(() => {});
     logger.info(addressesOf(settings, api.port), 'ready');
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
@@ -146,8 +147,12 @@ const followMembers = (parts: AnnouncerParts & RepairParts, signal: AbortSignal)
     new Announcer(parts).run(signal),
   ]);
 
-/** A node with a full disk must still start. Its operator can then name the URL. */
-const noteUrl = (dataDir: string, url: string): Promise<void> => writeDurably(join(dataDir, urlFile), `${url}\n`).catch(() => {});
+/** Tells `--data-dir` how to reach this node. A node whose disk is full must still start without that. */
+async function noteClientPort(dataDir: string, settings: NodeSettings, port: number): Promise<void> {
+  const ca = (await readTls(dataDir, settings))?.authority?.cert;
+  await (ca === undefined ? rm(join(dataDir, trustFile), { force: true }) : writeDurably(join(dataDir, trustFile), ca));
+  await writeDurably(join(dataDir, urlFile), `${localUrl(settings, port)}\n`);
+}
 
 function checkLocal({ peerHost }: NodeSettings): void {
   if (!isLoopback(peerHost)) throw usageError('--dev-faults is for clusters on this machine', 'leave it out, or set --peer-host 127.0.0.1');
@@ -159,7 +164,8 @@ function faultsOf(
   { dataDir, devFaults }: Pick<RunOptions, 'dataDir' | 'devFaults'>,
   logger: Logger,
 ): Faults {
-  const [, executable = '', ...args] = process.argv;
+  // A node that has joined needs its join token no more.
+  const [, executable = '', ...args] = takeToken(process.argv).args;
   const address = hostPort(settings.httpHost, settings.httpPort);
   // `dev restart` also records the new process, so that `dev down` finds it.
   const revival = devFaults
@@ -187,6 +193,8 @@ const addressesOf = ({ httpTls, httpHost, peerHost, peerPort }: NodeSettings, ht
 /** The parts of a node's configuration that say which node it is, and that it runs once. */
 async function identityIn(dataDir: string, crashes: Crashes, findRunning: (node: NodeId) => Promise<string | undefined>) {
   const privateKey = await readKey(join(dataDir, 'key'));
+  // A directory that was copied or unpacked may have lost its mode. The rights of a group are the operator's choice.
+  if (((await stat(dataDir)).mode & 0o007) !== 0) await makePrivate(dataDir);
   const beforeLinks = async (): Promise<void> => {
     await rm(join(dataDir, unusedFile), { force: true });
     const url = await findRunning(loadIdentity(privateKey).nodeId);
@@ -219,7 +227,7 @@ async function serveClients(
     ...parts
   }: Pick<RunOptions, 'dataDir'> & Pick<ApiOptions, 'starting' | 'logger' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion'>,
 ): ReturnType<typeof startApi> {
-  const { httpHost, httpPort, httpAllowedOrigins, asksTokens, hasOpenMetrics, isOperatorAdmin, isToy } = settings;
+  const { httpHost, httpPort, httpAllowedOrigins, asksTokens, isOpen, hasOpenMetrics, isOperatorAdmin, isToy } = settings;
   // A node on a public address always requires its operator token.
   const token = isToy && isLoopback(httpHost) ? undefined : await operatorToken(dataDir);
   const allowedHosts = ownHostNames(settings, node.service.genesis().members, node.service.status().nodeId);
@@ -229,7 +237,7 @@ async function serveClients(
     parts.logger.warn({ host: httpHost }, 'clients send their tokens unencrypted, unless a proxy speaks TLS: set http-tls-cert');
   if (isOperatorAdmin) parts.logger.warn({}, 'operator.token is an administrator: restart without operator-admin once you have a token');
   const where = { host: httpHost, port: httpPort, tls };
-  const access = { asksTokens, operatorToken: token, hasOpenMetrics, isOperatorAdmin };
+  const access = { asksTokens, isOpen, operatorToken: token, hasOpenMetrics, isOperatorAdmin };
   const api = await startApi(node.service, { ...where, ...names, ...parts, ...access }).catch((error: unknown) => {
     throw cannotListen(error, settings);
   });

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
+import * as z from 'zod';
 import type { Tls } from '../../src/api/port/client-port.ts';
 import type { Logger } from '../../src/core/logger.ts';
 import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
@@ -7,16 +8,33 @@ import { readSettings } from '../cli/user-file.ts';
 import type { NodeSettings } from './config.ts';
 import { type HostSettings, ownTls } from './own-tls.ts';
 
+type TlsSettings = Pick<NodeSettings, 'httpTls'> & Partial<Pick<NodeSettings, 'name' | 'genesis'>> & HostSettings;
+
+const foundersSchema = z.object({ members: z.array(z.object({ name: z.string(), http: z.url() })) });
+
+/** The others know a founder by the host in the genesis, which its machine may not know. A joiner has no genesis. */
+const foundingHttpOf = (dataDir: string, { name, genesis = 'genesis.json' }: TlsSettings): Promise<string | undefined> =>
+  readSettings(resolve(dataDir, genesis))
+    .then((text) => foundersSchema.parse(JSON.parse(text)).members.find((member) => member.name === name)?.http)
+    .catch(() => undefined);
+
 /** Reads the certificate of the client port and its key. @throws CliError if they can't be read or don't fit. */
-export async function readTls(dataDir: string, settings: Pick<NodeSettings, 'httpTls'> & HostSettings): Promise<Tls | undefined> {
+export async function readTls(dataDir: string, settings: TlsSettings): Promise<Tls | undefined> {
   const { httpTls } = settings;
   if (httpTls === undefined) return undefined;
   if ('authority' in httpTls)
-    return await ownTls(resolve(dataDir, httpTls.authority), settings).catch((error: unknown) => {
-      throw new CliError(exitCodes.error, `no TLS with ${httpTls.authority}: ${messageOf(error)}`, 'restore that file from another node', {
-        cause: error,
-      });
-    });
+    return await ownTls(resolve(dataDir, httpTls.authority), { ...settings, foundingHttp: await foundingHttpOf(dataDir, settings) }).catch(
+      (error: unknown) => {
+        throw new CliError(
+          exitCodes.error,
+          `no TLS with ${httpTls.authority}: ${messageOf(error)}`,
+          'restore that file from another node',
+          {
+            cause: error,
+          },
+        );
+      },
+    );
   const read = async (path: string): Promise<Buffer> => Buffer.from(await readSettings(resolve(dataDir, path)));
   try {
     const [cert, key] = [await read(httpTls.cert), await read(httpTls.key)];

@@ -1,4 +1,5 @@
-# Adds TLS to compose.yaml, with the files tls.crt, tls.key and ca.crt of the folder ./tls. See docs/deploy.md.
+# Gives the nodes of compose.yaml your own certificate: the files tls.crt, tls.key and ca.crt of the folder ./tls.
+# See docs/deploy.md.
 x-files: &files ['./tls:/etc/tls:ro']
 
 x-node: &node
@@ -9,7 +10,6 @@ x-node: &node
 x-client: &client
   volumes: ['./tls/ca.crt:/etc/tls/ca.crt:ro']
   environment:
-    QUORATE_ENDPOINTS: https://node-1:7401,https://node-2:7401,https://node-3:7401
     QUORATE_CA: /etc/tls/ca.crt
 
 services:
@@ -31,7 +31,3 @@ services:
   token: *client
   worker: *client
   cli: *client
-  prometheus:
-    volumes:
-      - ./tls/ca.crt:/etc/tls/ca.crt:ro
-      - ./deploy/compose/prometheus-tls.yml:/etc/prometheus/prometheus.yml:ro

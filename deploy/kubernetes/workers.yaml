@@ -31,10 +31,17 @@ spec:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
           env:
-            - { name: QUORATE_ENDPOINTS, value: 'http://quorate:7401' }
+            - { name: QUORATE_ENDPOINTS, value: 'https://quorate:7401' }
+            - { name: QUORATE_CA, value: /etc/quorate/ca.pem }
             # quorate token create --can work --agent 'workers-*' --ttl 365d
             - name: QUORATE_TOKEN
               valueFrom: { secretKeyRef: { name: workers, key: token } }
+          volumeMounts:
+            - { name: ca, mountPath: /etc/quorate, readOnly: true }
+      volumes:
+        # Only the authority's certificate. The Secret's other entries are keys.
+        - name: ca
+          secret: { secretName: quorate, items: [{ key: ca.pem, path: ca.pem }] }
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject

@@ -17,8 +17,9 @@ scrape_configs:
     # With `auth = "token"`, give Prometheus a token with the scope read, or set `metrics-open = true` on the nodes.
     # authorization:
     #   credentials_file: /etc/prometheus/quorate.token
-    # With TLS:
+    # With TLS, as after `cluster init --hosts`:
     # scheme: https
+    # tls_config: { ca_file: /etc/prometheus/quorate-ca.pem }
     static_configs:
       # The client port of every node. These are the nodes of `quorate dev up`.
       - targets: ['127.0.0.1:7401', '127.0.0.1:7402', '127.0.0.1:7403']

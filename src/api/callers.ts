@@ -36,7 +36,9 @@ export const anyone: Caller = { id: undefined, refusalOf: () => undefined };
 export interface AccessRules {
   /** Whether clients need a token. */
   readonly asksTokens: boolean;
-  /** Allows acting for this node, for example casting its ballots. Undefined in development clusters: all may. */
+  /** Whether a node without tokens serves everybody, and not only its own user and root. */
+  readonly isOpen?: boolean;
+  /** Allows acting for this node, for example casting its ballots. Without it, every administrator may. */
   readonly operatorToken: string | undefined;
   /** Whether the operator is an administrator, whatever tokens the log has: a lying voter can replace them all. */
   readonly isOperatorAdmin?: boolean;
@@ -74,12 +76,13 @@ export class Access {
 
   /** Whether a request with this need can be refused. */
   asksFor(need: Need): boolean {
-    return need === 'operator' ? this.#operator !== undefined : this.#asksTokens && need !== 'nothing';
+    return (need === 'operator' && this.#operator !== undefined) || (this.#asksTokens && need !== 'nothing');
   }
 
   /** The sender of a request. @throws QuorateError if its token does not permit this. */
   async admit(need: Need, bearer: string | undefined, awaitsReplay = need === 'submit' || need === 'work'): Promise<Caller> {
     if (need === 'nothing' || !this.asksFor(need)) return anyone;
+    if (need === 'operator' && this.#operator === undefined) return await this.admit('admin', bearer, awaitsReplay).then(() => anyone);
     const hash = bearer === undefined ? undefined : hashOf(bearer);
     const isOperator = hash !== undefined && this.#operator !== undefined && timingSafeEqual(hash, this.#operator);
     if (need === 'operator') {

@@ -77,3 +77,10 @@ export function rawProblem(found: Problem): string {
   ];
   return `${head.join('\r\n')}\r\n\r\n${body}`;
 }
+
+/** The answer of a node without tokens to another user of its machine. */
+export const foreignUser = problem(
+  403,
+  'forbidden',
+  'a node without tokens serves only its own user and root; to admit others, set auth = "token", or insecure-open = true for everybody',
+);

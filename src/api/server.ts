@@ -33,8 +33,9 @@ import { backlog, clientServer, closeIfUnread, closeServer, refuseBroken, renewT
 import { NodeDrain } from './port/node-drain.ts';
 import { maxBodyBytes, OpenRequests, smallBodyBytes } from './port/open-requests.ts';
 import type { Fetch } from './port/own-certificate.ts';
+import { canTellOwners, SocketOwners } from './port/socket-owners.ts';
 import { sourceOf } from './port/source.ts';
-import { pathOf, problem, type Problem, problemOf } from './problem.ts';
+import { foreignUser, pathOf, problem, type Problem, problemOf } from './problem.ts';
 import { readHeaders, route, type Route, type RouteAnswer, type Sent } from './route.ts';
 import { a2aRoutes } from './routes/a2a.ts';
 import { agentRoutes } from './routes/agents.ts';
@@ -192,14 +193,8 @@ async function routesOf(
   return routes;
 }
 
-/** Opens the client port: the HTTP API and the stream. @throws Error with a one-line message if the port is in use. */
-export async function startApi(node: NodeService, { host, port, tls, starting, logger, ...rules }: ApiOptions): Promise<Api> {
-  const drain = new NodeDrain(node);
-  const access = new Access(node, rules);
-  let tlsNow = tls;
-  const fetch = voterFetch(() => tlsNow);
-  const routes = await routesOf(node, drain, access, { ...rules, host }, () => tlsNow);
-  const app = fastify({
+const newApp = (guard: BrowserGuard, tls: Tls | undefined): FastifyInstance =>
+  fastify({
     bodyLimit: maxBodyBytes,
     routerOptions: { maxParamLength },
     serverFactory: (handler) => clientServer(handler, {}, tls),
@@ -209,13 +204,34 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
       sendProblem(reply, guard(request.raw) ?? problem(400, 'invalid_argument', error.message));
     },
   });
+
+/**
+ * A node without tokens serves only its own user, and its metrics are open. Where the system doesn't tell who connects,
+ * the node asks for tokens instead.
+ */
+function admission<Rules extends AccessRules>(given: Rules): { readonly rules: Rules; readonly owners?: SocketOwners } {
+  if (given.asksTokens || given.isOpen === true) return { rules: given };
+  const rules = { ...given, hasOpenMetrics: true };
+  return canTellOwners() ? { rules, owners: new SocketOwners() } : { rules: { ...rules, asksTokens: true } };
+}
+
+/** Opens the client port: the HTTP API and the stream. @throws Error with a one-line message if the port is in use. */
+export async function startApi(node: NodeService, { host, port, tls, starting, logger, ...given }: ApiOptions): Promise<Api> {
+  const { rules, owners } = admission(given);
+  const drain = new NodeDrain(node);
+  const access = new Access(node, rules);
+  let tlsNow = tls;
+  const fetch = voterFetch(() => tlsNow);
+  const routes = await routesOf(node, drain, access, { ...rules, host }, () => tlsNow);
+  const guard = browserGuard(rules);
+  const app = newApp(guard, tls);
   const [open, firstAnswers] = [new OpenRequests(), new FirstAnswers()];
   const callers = new WeakMap<FastifyRequest, Caller>();
-  const guard = browserGuard(rules);
   const clientOf = (request: FastifyRequest): string => callers.get(request)?.id ?? sourceOf(request.ip);
   // A client's lists delay neither other clients nor its own heartbeats.
   const turn = (request: FastifyRequest): Promise<void> => open.turn(`${clientOf(request)} ${request.routeOptions.url}`, request.raw);
   boundRequests(app, open, guard, rules, clientOf);
+  if (owners !== undefined) refuseOtherUsers(app, owners, routes);
   describeRequests(app, node);
   followDrain(app, drain);
   const parsedBytes = acceptJson(app, turn, routes);
@@ -242,7 +258,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   answerStrays(app, node, routes, logger);
   const { server } = app;
   server.on('connection', () => open.onConnection());
-  const closeStreams = attachStream(server, node, { guard, access, drain }, logger);
+  const closeStreams = attachStream(server, node, { guard, owners, access, drain }, logger);
   await app.ready();
   await listen(server, { host, port }, starting);
   const address = server.address();
@@ -305,6 +321,17 @@ function boundRequests(
         : problem(504, 'outcome_unknown', `${why}, so there is no room for this one; repeat the request with its Idempotency-Key`);
     void reply.code(refused.status).headers({ 'retry-after': '1', 'content-type': 'application/problem+json' });
     return next(null, JSON.stringify(refused));
+  });
+}
+
+/** Leaves to other users of the machine only the routes that need no token at a node with tokens. */
+function refuseOtherUsers(app: FastifyInstance, owners: SocketOwners, routes: readonly Route[]): void {
+  const open = new Set(routes.flatMap(({ method, path, needs }) => (needs === 'nothing' ? `${method} ${path}` : [])));
+  app.addHook('onRequest', (request, reply, next) => {
+    if (open.has(`${request.method === 'HEAD' ? 'GET' : request.method} ${request.routeOptions.url}`)) return next();
+    const goOn = (isOwn: boolean): void => (isOwn ? next() : void sendProblem(reply, foreignUser));
+    const verdict = owners.isOwn(request.raw.socket);
+    return typeof verdict === 'boolean' ? goOn(verdict) : void verdict.then(goOn);
   });
 }
 

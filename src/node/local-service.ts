@@ -526,7 +526,7 @@ export class LocalService implements NodeService {
     this.#replica.requests.release(tasks, wasSent);
   }
 
-  async snapshot(options: RequestBounds = {}): Promise<SnapshotDownload> {
+  async snapshot({ askedTokens, ...options }: Parameters<NodeService['snapshot']>[0] = {}): Promise<SnapshotDownload> {
     const savedAtMs = Math.round(this.#parts.clock.unixMs());
     const { index: point } = await this.readPoint('linearizable', options);
     const meta = await new Promise<SnapshotMeta | undefined>((resolve) => this.#replica.freshSnapshot(point, resolve));
@@ -543,7 +543,11 @@ export class LocalService implements NodeService {
     });
     const header = { clusterId: this.#parts.clusterId, nodeId: this.#replica.id, version: this.#parts.version, index, term, configuration };
     const chunks = withoutSecrets(chunksAfter(this.#replica.snapshots, index, first));
-    return { index, term, file: writeSnapshotFile({ ...header, chunks: first.chunks, savedAtMs, leftOut: ['secrets'] }, chunks) };
+    return {
+      index,
+      term,
+      file: writeSnapshotFile({ ...header, chunks: first.chunks, savedAtMs, askedTokens, leftOut: ['secrets'] }, chunks),
+    };
   }
 
   // Votes.

@@ -497,7 +497,7 @@ export interface NodeService {
   autopilot(options?: RequestBounds): Promise<AutopilotStatus>;
   readonly steps: Pick<UpgradeSteps, 'vitals' | 'audit' | 'goBack'>;
   /** The state at a linearizable point, which includes every write acknowledged before the request. */
-  snapshot(options?: RequestBounds): Promise<SnapshotDownload>;
+  snapshot(options?: RequestBounds & { readonly askedTokens?: boolean | undefined }): Promise<SnapshotDownload>;
   /** The Byzantine votes that this node knows; undefined if it is not a member of the epoch. */
   readonly votes: VoteService | undefined;
   /** Resolves when the vote is durable on this node. */

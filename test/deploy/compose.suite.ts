@@ -22,14 +22,16 @@ describe('compose.yaml', () => {
     expect(await operator.run('cli task list -o json')).to.contain('succeeded');
   });
 
-  it('lets doctor check the cluster, which lacks only TLS', async () => {
-    expect(await failedChecks()).to.deep.equal(['TLS']);
+  it('lets doctor check the cluster, which has TLS', async () => {
+    expect(await failedChecks()).to.deep.equal([]);
   });
 
   it("says on the host that the nodes' names are unknown there", async () => {
     const token = await operator.run('cli token create --can read --ttl 1h');
 
-    const { code, stderr } = await operator.attempt(`QUORATE_TOKEN=${token} quorate status --check`);
+    const { code, stderr } = await operator.attempt(
+      `QUORATE_TOKEN=${token} quorate status --check --endpoints https://127.0.0.1:7401 --ca ca.pem`,
+    );
 
     expect(code, stderr).to.equal(0);
     expect(stderr).to.contain('docker compose run --rm cli');
@@ -56,11 +58,11 @@ describe('compose.yaml', () => {
 
     await operator.run(`docker compose run --rm --entrypoint sh cli -c '${wipe}'; docker compose up --detach node-1 node-2 node-3`);
 
-    await operator.waitFor(`curl -s '127.0.0.1:7401/readyz?verbose' | grep 'founds no cluster'`);
+    await operator.waitFor(`curl -ks 'https://127.0.0.1:7401/readyz?verbose' | grep 'founds no cluster'`);
     expect(await operator.attempt('docker compose exec node-1 quorate status --check ready --wait 15s')).to.include({ code: 4 });
   });
 
-  it("passes doctor and the image's health check with TLS", async () => {
+  it("passes doctor and the image's health check with a certificate of the user", async () => {
     await operator.run('docker compose down --volumes; docker compose up --detach');
 
     await operator.run(linesOf('deploy', 'TLS with Compose'));

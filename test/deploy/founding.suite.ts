@@ -25,7 +25,7 @@ describe('the chart: a cluster that has grown from one pod', () => {
     await operator.waitForPods(3);
     await operator.delayDns(0);
     await operator.run('q status --wait 2m');
-    expect(await operator.run('q kv get kept --endpoints http://quorate-0.quorate-peers:7401 --consistency local -o table')).to.equal(
+    expect(await operator.run('q kv get kept --endpoints https://quorate-0.quorate-peers:7401 --consistency local -o table')).to.equal(
       'yes',
     );
   };
@@ -38,7 +38,7 @@ describe('the chart: a cluster that has grown from one pod', () => {
     await operator.loseVolumes('quorate-0');
 
     await expectRepaired();
-    const second = await operator.attempt('q lock deploy --wait 0s --endpoints http://quorate-0.quorate-peers:7401 -- true');
+    const second = await operator.attempt('q lock deploy --wait 0s --endpoints https://quorate-0.quorate-peers:7401 -- true');
     expect(second.stderr).to.contain('deploy');
     expect(second.code).to.equal(5);
   });

@@ -21,14 +21,14 @@ describe('the chart: rendered, and applied with kubectl', () => {
   after(() => operator.leave());
 
   it("takes a value of `env` in place of the chart's", async () => {
-    expect(await operator.run(`kubectl logs quorate-0 | grep '"ready"'`)).to.contain('http://[::]:7401');
+    expect(await operator.run(`kubectl logs quorate-0 | grep '"ready"'`)).to.contain('https://[::]:7401');
   });
 
   it('accepts the names of both services and of the pod, and no other', async () => {
     const hosts = ['quorate', 'quorate-peers', 'quorate-0.quorate-peers.rendered.svc', 'quorate-peers.rendered.svc.cluster.local', 'other'];
 
     const codes = await Promise.all(
-      hosts.map((host) => operator.run(`curl -so /dev/null -w '%{http_code}' -H 'Host: ${host}' ${address}:7401/readyz`)),
+      hosts.map((host) => operator.run(`curl -kso /dev/null -w '%{http_code}' -H 'Host: ${host}' https://${address}:7401/readyz`)),
     );
 
     expect(codes).to.deep.equal(['200', '200', '200', '200', '421']);
@@ -39,11 +39,10 @@ describe('the chart: rendered, and applied with kubectl', () => {
 
     const outcomes = [];
     for (const command of ['status --wait 1m', 'doctor -o table', 'upgrade next'])
-      outcomes.push(await operator.attempt(`quorate ${command}`));
+      outcomes.push(await operator.attempt(`quorate ${command} --endpoints https://127.0.0.1:7401 --ca ca.pem`));
 
     forward.close();
-    // `doctor` misses TLS.
-    expect(outcomes.map(({ code }) => code)).to.deep.equal([0, 8, 2]);
+    expect(outcomes.map(({ code }) => code)).to.deep.equal([0, 0, 2]);
     for (const { stdout, stderr } of outcomes)
       expect(stdout + stderr)
         .to.contain('unknown here')

@@ -9,7 +9,8 @@ import type { Operator } from './operator.ts';
  */
 const program = `
   const { createClient } = await import('/opt/quorate/dist/src/quorate.js');
-  const url = 'http://quorate:7401';
+  const url = (process.env.CA ? 'https' : 'http') + '://quorate:7401';
+  if (process.env.CA) (await import('node:tls')).setDefaultCACertificates([process.env.CA]);
   const token = process.env.TOKEN.trim();
   const client = createClient({ endpoints: [url], token, learnVoters: false });
   const key = crypto.randomUUID();
@@ -41,7 +42,10 @@ const pod = {
         name: 'writer',
         image: 'quorate',
         command: ['node', '--input-type=module', '-e', program],
-        env: [{ name: 'TOKEN', valueFrom: { secretKeyRef: { name: 'quorate', key: 'admin.token' } } }],
+        env: [
+          { name: 'TOKEN', valueFrom: { secretKeyRef: { name: 'quorate', key: 'admin.token' } } },
+          { name: 'CA', valueFrom: { secretKeyRef: { name: 'quorate', key: 'ca.pem', optional: true } } },
+        ],
         securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
       },
     ],

@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os';
 import { type Command, Option } from 'commander';
 import { duration, durationFrom, formerly, seedNumber, someOf, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
 import { BenchProgress } from '../../bench/progress.ts';
+import { admitOwnClients } from '../../bench/open-nodes.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -51,7 +52,7 @@ export function addBenchCommands(program: Command, outer: Context): void {
   const progress = new BenchProgress(outer);
   const { context } = progress;
   const bench = program.command('bench').description('benchmark a new cluster on loopback');
-  bench.hook('preAction', () => warnOfMemoryFolder(context));
+  bench.hook('preAction', () => warnOfMemoryFolder(context)).hook('preAction', admitOwnClients);
   withLoad(bench.command('kv'))
     .description('writes per second, each on the disks of a majority, or other calls; also beside etcd')
     .option('--load <list>', `comma-separated kinds of calls: ${loadNames.join(', ')}`, someOf(loadNames), ['writes'])

@@ -15,7 +15,7 @@ import { surveyCluster } from '../../machine/cluster-survey.ts';
 import { lostSecrets, type Tolerance } from '../../machine/consequences.ts';
 import { printOutcome, toleranceNow, vantageOf, warnOf } from '../../machine/departure.ts';
 import { clusterFiles, inTurn, type Membership, readMembership } from '../../machine/home.ts';
-import { authorityFile } from '../../machine/node-plan.ts';
+import { authorityFile } from '../../node/authority-files.ts';
 import { removeOwnContext, storeOwnContext } from '../../machine/own-context.ts';
 import { OwnNode } from '../../machine/own-node.ts';
 import { DetachedWorker } from '../../machine/workers.ts';

@@ -8,7 +8,6 @@ import { dialMs } from '../../../src/api/port/closed-port.ts';
 import { problem, type Problem } from '../../../src/api/problem.ts';
 import type { ClientTls } from '../../../src/client/types.ts';
 import { messageOf } from '../../cli/errors.ts';
-import { isOfAnotherUser } from './socket-owner.ts';
 
 export interface DashboardSource {
   readonly token: string | undefined;
@@ -16,8 +15,6 @@ export interface DashboardSource {
   /** Finds the URL of a node that serves the dashboard. It is called again after that node has failed. */
   readonly findNode: () => Promise<string>;
 }
-
-const newSecret = (): string => randomBytes(32).toString('base64url');
 
 function isSame(given: string, secret: string): boolean {
   const [a, b] = [Buffer.from(given), Buffer.from(secret)];
@@ -36,9 +33,7 @@ export class LoopbackDashboard {
   readonly #agent: Agent;
   readonly #server = createServer((request, response) => void this.#serve(request, response));
   readonly #guard = browserGuard({ allowedHosts: [], allowedOrigins: [] });
-  readonly #key = newSecret();
-  /** The pages of unused tickets, by their paths. */
-  readonly #tickets = new Map<string, string>();
+  readonly #key = randomBytes(32).toString('base64url');
   #node: Promise<string> | undefined;
   #origin = '';
 
@@ -63,23 +58,10 @@ export class LoopbackDashboard {
     return `${this.#origin}/ui/#${new URLSearchParams({ token: this.#key, to: page }).toString()}`;
   }
 
-  /** An address that leads to the page once. It is for a browser's command line, which other users can read. */
-  ticketTo(page: string): string {
-    const path = `/open/${newSecret()}`;
-    this.#tickets.set(path, page);
-    return `${this.#origin}${path}`;
-  }
-
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { url = '', headers, socket } = request;
     const refused = this.#guard(request);
     if (refused !== undefined) return refuse(response, refused);
-    const page = this.#tickets.get(url);
-    if (page !== undefined && !isOfAnotherUser(socket)) {
-      this.#tickets.delete(url);
-      return void response.writeHead(303, { location: this.urlOf(page), 'cache-control': 'no-store' }).end();
-    }
-    const hasKey = isSame(headers.authorization ?? '', `Bearer ${this.#key}`);
+    const hasKey = isSame(request.headers.authorization ?? '', `Bearer ${this.#key}`);
     if (!hasKey && !isPageFile(request))
       return refuse(response, problem(401, 'unauthorized', 'open the address that `quorate ui` has printed'));
     try {

@@ -1,19 +1,19 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { dashboardPageOf } from '../../../src/contract/dashboard-page.ts';
-import type { Environment } from '../../../src/core/environment.ts';
 import { noNodeLeft } from '../../../src/client/link/nodes.ts';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { ApiError, Http } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 import { wholeTaskId } from '../../cli/short-ids.ts';
+import { openBrowser, openPrivately } from './browser.ts';
 
-/** Time in which a program that can't open a browser says so. One that is the browser goes on running. */
-const openMs = 1500;
+/** Time for a browser to start and to ask for its ticket. */
+const ticketMs = 20_000;
 
 /** `ui`. */
 export function addUiCommand(program: Command, context: Context): void {
@@ -28,7 +28,7 @@ export function addUiCommand(program: Command, context: Context): void {
       const { printer, settings } = session;
       const base = await serving(session);
       const page = id === undefined ? '/now' : await pageOf(await wholeTaskId(id, session), base, session);
-      if (session.cluster.ca !== undefined && base.startsWith('https:')) return await serveOnLoopback(page, open, session);
+      if (settings.tls?.ca !== undefined && base.startsWith('https:')) return await serveOnLoopback(page, open, session);
       const plain = `${base}/ui/#${page}`;
       const isGiven = Boolean(
         command.optsWithGlobals<GlobalFlags>().token ?? (context.env['QUORATE_TOKEN'] || context.env['QUORATE_TOKEN_FILE']),
@@ -36,7 +36,8 @@ export function addUiCommand(program: Command, context: Context): void {
       const token = isGiven || (await asksToken(base, session)) ? settings.token : undefined;
       // Browsers send no fragment to a server.
       const own = token === undefined ? plain : `${base}/ui/#${new URLSearchParams({ token, to: page }).toString()}`;
-      const opened = open && (await openBrowser(own, context.env));
+      const expiry = anySignal(context.interrupt, AbortSignal.timeout(ticketMs));
+      const opened = open && (await (token === undefined ? openBrowser(plain, context.env) : openPrivately(own, context.env, expiry)));
       const url = opened ? plain : own;
       printer.value({ url, opened }, () => url);
       if (open && !opened && printer.format === 'table') printer.note('No browser could be started here. Open this address in one.');
@@ -49,10 +50,13 @@ async function serveOnLoopback(page: string, open: boolean, session: Session): P
   const { LoopbackDashboard } = await import('./loopback-dashboard.ts');
   const dashboard = new LoopbackDashboard({ token: settings.token, tls: settings.tls, findNode: () => serving(session) });
   await dashboard.listen();
-  const opened = open && (await openBrowser(dashboard.ticketTo(page), context.env));
   const url = dashboard.urlOf(page);
-  printer.value({ url, opened }, () => url);
-  if (printer.format === 'table') printer.note('The dashboard is served at this address until Ctrl-C.');
+  const announce = (opened: boolean): void => {
+    printer.value({ url, opened }, () => url);
+    if (printer.format === 'table') printer.note('The dashboard is served at this address until Ctrl-C.');
+  };
+  if (open) await openPrivately(url, context.env, context.interrupt, announce);
+  else announce(false);
   if (!context.interrupt.aborted) await once(context.interrupt, 'abort');
   dashboard.close();
 }
@@ -94,25 +98,5 @@ async function pageOf(id: string, base: string, { at }: Session): Promise<string
   if (page !== undefined) return page;
   throw new ApiError('not_found', `there is no task, agent, vote, split, node or key ${id}`, 404, {
     next: '`quorate ui` opens the first page',
-  });
-}
-
-function openBrowser(url: string, env: Environment): Promise<boolean> {
-  const usual = { darwin: ['open'], win32: ['rundll32', 'url.dll,FileProtocolHandler'] };
-  const { platform } = process;
-  const [program = 'xdg-open', ...args] = env['BROWSER']
-    ? [env['BROWSER']]
-    : platform === 'darwin' || platform === 'win32'
-      ? usual[platform]
-      : [];
-  return new Promise((resolve) => {
-    const child = spawn(program, [...args, url], { stdio: 'ignore', detached: true });
-    const timer = setTimeout(() => end(true), openMs);
-    const end = (isOpen: boolean): void => {
-      clearTimeout(timer);
-      child.unref();
-      resolve(isOpen);
-    };
-    child.once('error', () => end(false)).once('exit', (code) => end(code === 0));
   });
 }

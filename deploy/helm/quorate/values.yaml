@@ -24,6 +24,7 @@ stopped: []
 # A pod that is to stop first waits up to so long for the permit to restart.
 permitSeconds: 600
 
+# The nodes issue their own certificates with the authority in the Secret of `cluster init`, unless you bring one here.
 tls:
   # A Secret with tls.crt and tls.key, and with ca.crt if a private authority has signed them: docs/deploy.md, "TLS".
   secretName: ''

@@ -3,7 +3,7 @@
 replicas: 3
 region: a
 domain: nodes.example.org
-join: { url: 'http://quorate.example.org:7401', role: spare }
+join: { url: 'https://quorate.example.org:7401', role: spare }
 allowedHosts: [quorate.example.org]
 
 env:
@@ -18,7 +18,7 @@ service:
     external-dns.kubernetes.io/ttl: '30'
     external-dns.kubernetes.io/set-identifier: a
     external-dns.kubernetes.io/aws-region: eu-west-1
-    # A check of GET /readyz on port 7401 of this load balancer.
+    # A check of HTTPS GET /readyz on port 7401 of this load balancer.
     external-dns.kubernetes.io/aws-health-check-id: ID-OF-THE-CHECK
     # The same for ExternalDNS before 0.22.
     external-dns.alpha.kubernetes.io/hostname: quorate.example.org

@@ -21,7 +21,8 @@ export const a2aRoutes = (node: NodeService, asksTokens: boolean): Route[] => [
     method: 'GET',
     path: '/.well-known/agent-card.json',
     cell: 'own',
-    needs: 'nothing',
+    // With tokens, the card is public, because it says that they are needed.
+    needs: asksTokens ? 'nothing' : 'read',
     summary: 'The A2A card of the cluster; its skills are the capabilities of the agents that are up',
     query: z.looseObject({}),
     answers: { 200: cardAnswer },

@@ -12,6 +12,7 @@ import { pythonSdk } from '../sdk.ts';
 
 interface PortFacts {
   readonly host: string;
+  readonly asksTokens?: boolean;
   readonly hasOpenMetrics: boolean;
   readonly isOperatorAdmin?: boolean | undefined;
   readonly chaos?: Chaos | undefined;
@@ -21,7 +22,7 @@ interface PortFacts {
 export const nodeRoutes = (
   node: NodeService,
   diagnostics: () => Readonly<Record<string, unknown>>,
-  { host, hasOpenMetrics, isOperatorAdmin, chaos }: PortFacts,
+  { host, asksTokens, hasOpenMetrics, isOperatorAdmin, chaos }: PortFacts,
 ): Route[] => [
   route({
     method: 'GET',
@@ -112,7 +113,7 @@ export const nodeRoutes = (
       return { body: { items: node.partition.history(limit) } };
     },
   }),
-  snapshotRoute(node),
+  snapshotRoute(node, asksTokens),
   sdkRoute,
 ];
 
@@ -130,7 +131,7 @@ const sdkRoute = route({
 /** Most downloads at a time. Each holds up to a megabyte of the snapshot until its client has read it. */
 const maxDownloads = 32;
 
-function snapshotRoute(node: NodeService): Route {
+function snapshotRoute(node: NodeService, askedTokens: boolean | undefined): Route {
   let downloads = 0;
   return route({
     method: 'GET',
@@ -146,7 +147,7 @@ function snapshotRoute(node: NodeService): Route {
         throw new QuorateError(failure('overloaded', `this node sends ${maxDownloads} snapshots already, which is the limit; retry later`));
       downloads++;
       const onEnded = (): void => void downloads--;
-      const { index, term, file } = await node.snapshot({ signal }).catch((error: unknown) => {
+      const { index, term, file } = await node.snapshot({ signal, askedTokens }).catch((error: unknown) => {
         onEnded();
         throw error;
       });

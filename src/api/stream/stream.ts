@@ -13,23 +13,27 @@ import { ClientConnection } from './connection.ts';
 import { CostlyReads } from '../../intake/costly-reads.ts';
 import { failureOf } from './requests.ts';
 import type { NodeDrain } from '../port/node-drain.ts';
-import { pathOf, problem, problemOf, rawProblem, removedNode, type Problem } from '../problem.ts';
+import { foreignUser, pathOf, problem, problemOf, rawProblem, removedNode, type Problem } from '../problem.ts';
+import type { SocketOwners } from '../port/socket-owners.ts';
 import { sourceOf } from '../port/source.ts';
 import { streamRoom } from '../../intake/stream-room.ts';
 
 /** Enough for the largest message in fragments of 4 KiB. */
 const maxFragments = maxStreamMessageBytes / 4096 + 1;
 
+interface StreamParts {
+  readonly guard: BrowserGuard;
+  /** Set if the node serves only its own user. */
+  readonly owners?: SocketOwners | undefined;
+  readonly access: Access;
+  readonly drain: NodeDrain;
+}
+
 /**
  * Serves the WebSocket `/v1/stream`, the fast interface for the client library, workers and the benchmark. One message
  * carries many requests or many replies. Returns a function that closes every connection.
  */
-export function attachStream(
-  server: Server,
-  node: NodeService,
-  { guard, access, drain }: { readonly guard: BrowserGuard; readonly access: Access; readonly drain: NodeDrain },
-  logger: Logger,
-): () => void {
+export function attachStream(server: Server, node: NodeService, { guard, owners, access, drain }: StreamParts, logger: Logger): () => void {
   const sockets = new WebSocketServer({
     noServer: true,
     maxPayload: maxStreamMessageBytes,
@@ -73,6 +77,8 @@ export function attachStream(
     if (refused !== undefined) return refuse(refused);
     const accept = (caller: Caller): void =>
       sockets.handleUpgrade(request, socket, head, (client) => serve(client, socket, caller, sourceOf(request.socket.remoteAddress)));
+    if (owners !== undefined)
+      return Promise.resolve(owners.isOwn(request.socket)).then((isOwn) => (isOwn ? accept(anyone) : refuse(foreignUser)));
     if (!access.asksFor('token')) return accept(anyone);
     return access.admit('token', tokenOf(request)).then(accept, (error: unknown) => refuse(problemOf(failureOf(error, logger))));
   });

@@ -25,6 +25,8 @@ interface SnapshotHeader {
   readonly savedAtMs?: number;
   /** Data that the file leaves out. Absent in files of releases that wrote everything. */
   readonly leftOut?: readonly 'secrets'[];
+  /** Whether that node asked its clients for tokens. Absent in files of earlier releases. */
+  readonly askedTokens?: boolean | undefined;
 }
 
 /** The file is not a snapshot, incomplete or corrupt. `message` is a short phrase about the file. */
@@ -116,9 +118,16 @@ function isHeader(value: unknown): value is SnapshotHeader {
   const areLists = [voters, outgoing, learners, learnersNext].every(
     (ids) => Array.isArray(ids) && ids.every((id) => typeof id === 'string'),
   );
-  const { leftOut = [], savedAtMs = 0 } = value;
+  const { leftOut = [], savedAtMs = 0, askedTokens = false } = value;
   const isLeftOut = Array.isArray(leftOut) && leftOut.every((what) => what === 'secrets');
-  return areTexts && areNumbers && areLists && isLeftOut && Number.isSafeInteger(savedAtMs) && typeof autoLeave === 'boolean';
+  return (
+    areTexts &&
+    areNumbers &&
+    areLists &&
+    isLeftOut &&
+    Number.isSafeInteger(savedAtMs) &&
+    [autoLeave, askedTokens].every((flag) => typeof flag === 'boolean')
+  );
 }
 
 export function number32(value: number): Uint8Array {

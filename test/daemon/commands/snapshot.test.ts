@@ -3,10 +3,11 @@ import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync } fro
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { restoreCluster } from '../../../daemon/node/new-cluster.ts';
+import { readNode, restoreCluster } from '../../../daemon/node/new-cluster.ts';
 import { loadFile } from '../../../daemon/node/snapshot-file.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
+import { foundingToken } from '../../../src/state/tokens.ts';
 import { run } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
 
@@ -78,10 +79,34 @@ describe('daemon: snapshot restore', () => {
     expect(statSync(dataDir).mode & 0o777).to.equal(0o700);
   });
 
-  it('says that the new cluster asks for no token and has no recovery keys @slow', async () => {
+  it('says that the new cluster has no recovery keys @slow', async () => {
     const { err } = await run('snapshot', 'restore', file, '--data-dir', dataDir);
 
-    expect(err).to.contain('auth = "token"').and.to.contain('--recovery-keys');
+    expect(err).to.contain('--recovery-keys');
+  });
+
+  for (const [cluster, askedTokens, ids, asksTokens] of [
+    ['asked for tokens', true, [], true],
+    ['has made a token', false, ['admin', 'worker'], true],
+    ["had the founders' token, in a file of an earlier release", undefined, ['admin'], true],
+    ["never asked for the founders' token", false, ['admin'], false],
+  ] as const)
+    it(`asks for ${asksTokens ? 'tokens' : 'no token'} if the saved cluster ${cluster}`, async () => {
+      const saved = await loadFile(file);
+      for (const id of ids) saved.state.tokens.put({ ...foundingToken('0'.repeat(64)), id });
+      const node = { name: 'node-1', httpHost: '127.0.0.1', httpPort: 1, peerHost: '127.0.0.1', peerPort: 2 };
+
+      await restoreCluster({ file, dataDir, ...node }, async () => ({ ...saved, header: { ...saved.header, askedTokens } }));
+
+      expect(await readNode(dataDir)).to.include({ asksTokens });
+    });
+
+  it('gives a node that others can reach tokens and TLS @slow', async () => {
+    await run('snapshot', 'restore', file, '--data-dir', dataDir, '--http-host', 'db1', '--peer-host', 'db1');
+
+    const { genesis, settings } = await readNode(dataDir);
+    expect(settings).to.deep.include({ asksTokens: true, httpTls: { authority: 'authority.pem' } });
+    expect(genesis.members[0]?.http).to.equal('https://db1:7401');
   });
 
   it('refuses a host that no one can connect to, without advising a flag that it lacks', async () => {

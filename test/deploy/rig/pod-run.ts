@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { IContainer, IContainerStatus, IPod, IPodSpec } from 'kubernetes-models/v1';
+import type { IConfigMap, IContainer, IContainerStatus, IPod, IPodSpec } from 'kubernetes-models/v1';
 import { defined } from '../../../src/core/assert.ts';
 import { clusterDomain } from './cluster-dns.ts';
 import { Container } from './container.ts';
@@ -206,13 +206,20 @@ export class PodRun {
       'spec.nodeName': this.#spec.nodeName,
     };
     const env: Record<string, string> = {};
-    for (const { secretRef } of envFrom) Object.assign(env, await readSecret(this.#plane, this.#pod, secretRef?.name));
+    for (const { secretRef, configMapRef } of envFrom)
+      if (configMapRef === undefined) Object.assign(env, await readSecret(this.#plane, this.#pod, secretRef?.name));
+      else
+        Object.assign(
+          env,
+          (await this.#plane.get<IConfigMap>(`/api/v1/namespaces/${this.namespace}/configmaps/${configMapRef.name}`))?.data,
+        );
     for (const { name, value = '', valueFrom } of variables) {
       const { fieldRef, secretKeyRef } = valueFrom ?? {};
       const found =
         secretKeyRef === undefined
           ? fields[fieldRef?.fieldPath ?? '']
           : (await readSecret(this.#plane, this.#pod, secretKeyRef.name))?.[secretKeyRef.key];
+      if (found === undefined && secretKeyRef?.optional === true) continue;
       env[name] = valueFrom === undefined ? expanded(value, env) : defined(found, `the rig finds the value of ${name}`);
     }
     return env;

@@ -13,7 +13,7 @@ describe('end to end: a network that drops large packets @soak', function () {
   let folder = '';
   const host = (at: number): Host => hosts[at % hosts.length] as Host;
   const quorate = (at: number, line: string) =>
-    host(at).run(`QUORATE_TOKEN_FILE='${folder}/admin.token' quorate --endpoints http://127.0.0.1:7401 ${line}`);
+    host(at).run(`QUORATE_TOKEN_FILE='${folder}/admin.token' quorate --ca '${folder}/ca.pem' --endpoints https://127.0.0.1:7401 ${line}`);
   const statusAt = async (at: number) => JSON.parse((await quorate(at, 'status -o json')).out || '{}');
 
   before(async function () {

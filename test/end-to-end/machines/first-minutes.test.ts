@@ -338,7 +338,7 @@ describe('end to end: a global install from git', () => {
       );
       const script = `npm install --package-lock-only --ignore-scripts --prefer-offline
         git init -q && git add . && git -c user.name=test -c user.email=test@example.org commit -qm package
-        npm install --global --prefer-offline --prefix "$1" "git+file://$PWD"`;
+        npm install --global --allow-git=root --prefer-offline --prefix "$1" "git+file://$PWD"`;
 
       await execute('sh', ['-ec', script, 'sh', folder], { cwd });
 

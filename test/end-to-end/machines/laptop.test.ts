@@ -78,6 +78,17 @@ const hidden = (host: string, ...args: readonly string[]): string[] => [
       expect(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).to.match(/^process_resident_memory_bytes [1-9]/m);
     });
 
+    it("can't tell who connects, so it asks for a token, which commands and programs find", async () => {
+      const base = `http://127.0.0.1:${port}`;
+      const read = `async ({ createClient }) => { const client = createClient(); const { value } = await client.kv.get('mine'); client.close(); return value }`;
+
+      await quorate('kv put mine private');
+
+      expect(await evaluate('quorate.js', read)).to.equal('private');
+      expect((await fetch(`${base}/v1/kv/mine`)).status).to.equal(401);
+      expect((await fetch(`${base}/v1/votes/any/ballots`, { method: 'POST', body: '{}' })).status).to.equal(401);
+    });
+
     it('leaves a worktree to its living holder, also if `ps` fails', async () => {
       const takeTwice = `async ({ WorktreeLock }) => {
       const take = (task) => new WorktreeLock('../locks', { task, fence: 1 }).take();

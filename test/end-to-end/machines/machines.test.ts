@@ -71,6 +71,21 @@ describe('end to end: the commands of a machine', function () {
     expect((await laptop.must('quorate agent logs')).match(/registered/g)).to.have.length(2);
   });
 
+  it("finds a worker's tool again after its folder was replaced, or says that it is gone", async () => {
+    const install = (folder: string) =>
+      `mkdir ${folder}; printf '#!/bin/sh\\necho from ${folder}' > ${folder}/tool; chmod +x ${folder}/tool`;
+    await laptop.must(`${install('v1')}; PATH=$PWD/v1:$PATH quorate agent run --detach --id tooled --capabilities tool --exec tool`);
+    await laptop.must('quorate down; rm -r v1');
+
+    const without = await laptop.run('quorate up 2>&1');
+    await laptop.must(`${install('v2')}; PATH=$PWD/v2:$PATH quorate up`);
+
+    expect(without).to.include({ code: 8 });
+    expect(without.out).to.contain('its program tool is gone');
+    expect(await laptop.must('quorate task submit use --requires tool --wait')).to.contain('from v2');
+    await laptop.must('quorate agent stop tooled');
+  });
+
   it('serves the dashboard through loopback, and lends its token to no other page or user', async () => {
     await laptop.must(
       `printf '#!/bin/sh\\necho $1 > ticket' > browser; chmod +x browser; BROWSER=./browser quorate ui > url 2> /dev/null &`,
@@ -85,7 +100,8 @@ describe('end to end: the commands of a machine', function () {
       .to.match(/^http:\/\/127\.0\.0\.1:/)
       .and.not.contain('qt_');
     expect((await laptop.run(get(ticket), '', 1234)).out).to.equal('401');
-    expect([await laptop.must(get(ticket)), await laptop.must(get(ticket))]).to.deep.equal([`303 ${url}`, '401']);
+    expect(await laptop.must(get(ticket))).to.equal(`303 ${url}`);
+    expect(await laptop.refused(get(ticket))).to.contain('ECONNREFUSED');
     expect(await laptop.must(get(url))).to.equal('200');
     expect(await laptop.must(get(status, { authorization }))).to.equal('200');
     expect(await laptop.must(get(status))).to.equal('401');

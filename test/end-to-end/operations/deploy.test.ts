@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import type { IStatefulSet } from 'kubernetes-models/apps/v1';
-import type { IContainer, ISecret } from 'kubernetes-models/v1';
+import type { IConfigMap, IContainer, ISecret } from 'kubernetes-models/v1';
 import { parse, parseAllDocuments } from 'yaml';
 import { readNode } from '../../../daemon/node/new-cluster.ts';
 import { createProgram } from '../../../daemon/program.ts';
@@ -75,9 +75,16 @@ describe('deployment files', () => {
       for (const [name, text] of Object.entries(secret.stringData ?? {})) writeFileSync(join(folder, 'etc/quorate/founders', name), text);
     });
 
-    /** The variables of a container in this pod, with the root of its file system in the test's folder. */
-    const envOf = (container: IContainer | undefined, pod: string): Record<string, string> =>
-      Object.fromEntries((container?.env ?? []).map(({ name, value = pod }) => [name, moved(value.replaceAll('$(POD)', pod))]));
+    /** The variables of a container in this pod, as the kubelet makes them, with the root of its files in the test's folder. */
+    function envOf(container: IContainer | undefined, pod: string): Record<string, string> {
+      const env = { ...(objects.find(({ kind }) => kind === 'ConfigMap') as IConfigMap).data };
+      for (const { name, value = pod, valueFrom } of container?.env ?? []) {
+        const file = valueFrom?.secretKeyRef && join(folder, 'etc/quorate/founders', valueFrom.secretKeyRef.key);
+        if (file === undefined) env[name] = moved(value.replaceAll(/\$\((\w+)\)/g, (all, other: string) => env[other] ?? all));
+        else if (existsSync(file)) env[name] = readFileSync(file, 'utf8');
+      }
+      return env;
+    }
     const moved = (text: string): string => text.replaceAll(/\/(var\/lib|etc)\/quorate/g, `${folder}$&`);
     function initialize(pod: string, of = set) {
       const [container] = of.spec?.template.spec?.initContainers ?? [];
@@ -114,7 +121,8 @@ describe('deployment files', () => {
       const specs = objects.map(({ spec }) => JSON.stringify(spec)).join();
 
       expect(set.spec).to.deep.include({ podManagementPolicy: 'Parallel', updateStrategy: { type: 'OnDelete' } });
-      expect([node?.livenessProbe?.httpGet?.path, node?.readinessProbe?.httpGet?.path]).to.deep.equal(['/livez', '/readyz']);
+      const probes = [node?.livenessProbe, node?.readinessProbe].flatMap((probe) => callsIn(probe?.exec?.command?.at(-1) ?? ''));
+      expect(probes.map((args) => args.join(' '))).to.deep.equal(['status --check live', 'status --check ready']);
       expect(specs).to.contain('"maxUnavailable":1').and.to.contain('"publishNotReadyAddresses":true');
       const [drain = []] = callsIn(node?.lifecycle?.preStop?.exec?.command?.at(-1) ?? '');
       await expectKnown(drain);
@@ -221,6 +229,20 @@ describe('deployment files', () => {
         await replaceSecret();
       });
 
+      it('gives the node TLS while the Secret has an authority, and plain HTTP with the Secret of an earlier release', async () => {
+        const [node] = set.spec?.template.spec?.containers ?? [];
+        const started = async () => {
+          initialize('work-0');
+          return [(await readNode(dataDir())).settings.httpTls, envOf(node, 'work-0')['JOIN_URL']];
+        };
+
+        const withAuthority = await started();
+        for (const name of ['scheme', 'authority.pem', 'ca.pem']) rmSync(join(founders(), name));
+
+        expect(withAuthority).to.deep.equal([{ authority: 'authority.pem' }, 'https://work:7401']);
+        expect(await started()).to.deep.equal([undefined, 'http://work:7401']);
+      });
+
       it('lets it found only without further pods and join tokens', () => {
         const alone = setWith('replicas=1');
         const noteOf = (of: IStatefulSet) => initialize('work-0', of).all + (noteIn('await-members') ?? 'founds');
@@ -323,7 +345,9 @@ describe('deployment files', () => {
     it('mounts files that exist, opens ports on loopback only, and calls commands that exist', async () => {
       const all = Object.values(services);
       const files = all.flatMap(({ volumes = [] }) => volumes.filter(({ type }) => type === 'bind').map(({ source }) => source));
-      const calls = all.flatMap(({ entrypoint, command }) => (entrypoint ? callsIn(command?.[0] ?? '') : command ? [command] : []));
+      const calls = all.flatMap(({ entrypoint, command }) =>
+        entrypoint?.[0] === 'sh' ? callsIn(command?.[0] ?? '') : command ? [command] : [],
+      );
 
       expect(files.filter((file) => !existsSync(file))).to.deep.equal([]);
       expect(new Set(all.flatMap(({ ports = [] }) => ports.map((port) => port.host_ip)))).to.have.keys('127.0.0.1');
@@ -331,7 +355,19 @@ describe('deployment files', () => {
       for (const args of calls) await expectKnown(args);
     });
 
-    it('founds one cluster, whose members are its services and the targets of Prometheus, and ask for tokens', async () => {
+    it('gives a client https if the certificate of an authority lies beside its token, and else http', () => {
+      const script = services['cli']?.entrypoint?.at(-2)?.replaceAll('$$', '$') ?? '';
+      const env = { PATH: process.env['PATH'], QUORATE_TOKEN_FILE: join(folder, 'admin.token') };
+      const endpoints = (): string => outputOf('sh', ['-ec', script, 'printenv', 'QUORATE_ENDPOINTS'], { env });
+
+      const before = endpoints();
+      writeFileSync(join(folder, 'ca.pem'), '');
+
+      expect(before).to.match(/^http:\/\/node-1:7401,/);
+      expect(endpoints()).to.match(/^https:\/\/node-1:7401,/);
+    });
+
+    it('founds one cluster, whose members are its services and the targets of Prometheus, and have tokens and TLS', async () => {
       const [program = '', ...args] = [...(services['init']?.entrypoint ?? []), ...(services['init']?.command ?? [])];
       const options = { cwd: folder, env: { PATH: `${join(folder, 'bin')}:${process.env['PATH']}` } };
 
@@ -341,9 +377,9 @@ describe('deployment files', () => {
       outputOf(program, script, options);
       outputOf(program, script, options);
 
-      const { genesis, asksTokens } = await readNode(join(folder, services['node-2']?.command?.[2] ?? ''));
+      const { genesis, asksTokens, settings } = await readNode(join(folder, services['node-2']?.command?.[2] ?? ''));
       const hosts = genesis.members.map(({ http }) => new URL(http));
-      expect(asksTokens).to.equal(true);
+      expect([asksTokens, settings.httpTls]).to.deep.equal([true, { authority: 'authority.pem' }]);
       expect(existsSync(join(folder, 'cluster/node-2/await-members'))).to.equal(true);
       expect(services).to.include.keys(hosts.map(({ hostname }) => hostname));
       expect(textOf('deploy/compose/prometheus.yml')).to.contain(hosts.map(({ host }) => `'${host}'`).join(', '));
@@ -378,13 +414,12 @@ describe('deployment files', () => {
       for (const args of callsIn(source.replaceAll(/^(?!Exec).*/gm, ''))) await expectKnown(args);
     });
 
-  it('HAProxy accepts its configuration without a warning, and NSD the zone; a mistake in either is noticed', () => {
-    const check = (file: string, right: string, ...[program = '', ...args]: string[]): readonly (number | null)[] => {
-      writeFileSync(join(folder, 'wrong'), textOf(file).replace(right, `${right}x`));
-      return [file, join(folder, 'wrong')].map((path) => tool(program, [...args, path]).status);
-    };
+  it('NSD accepts the zone; a mistake is noticed', () => {
+    const zone = 'deploy/dns/quorate.example.org.zone';
+    writeFileSync(join(folder, 'wrong'), textOf(zone).replace('192.0.2.10', '192.0.2.10x'));
 
-    expect(check('deploy/haproxy/haproxy.cfg', 'option allbackups', 'haproxy', '-c', '-dW', '-f')).to.deep.equal([0, 1]);
-    expect(check('deploy/dns/quorate.example.org.zone', '192.0.2.10', 'nsd-checkzone', 'quorate.example.org')).to.deep.equal([0, 1]);
+    const codes = [zone, join(folder, 'wrong')].map((path) => tool('nsd-checkzone', ['quorate.example.org', path]).status);
+
+    expect(codes).to.deep.equal([0, 1]);
   });
 });

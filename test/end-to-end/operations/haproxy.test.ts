@@ -14,9 +14,10 @@ import { freePorts } from '../../support/processes/ports.ts';
 import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';
 import { root, textOf } from './monitoring-files.ts';
 
-/** The shipped file with these nodes in its own region, none in the others, and its ports on loopback. */
+/** The shipped file with these nodes in its own region, none in the others, its ports on loopback, and no TLS. */
 const configurationFor = (nodes: readonly string[], port: number): string =>
   textOf('deploy/haproxy/haproxy.cfg')
+    .replaceAll(/(?<=^ +(?:bind|default-server) .*) ssl .*/gm, '')
     .replaceAll(/^ +server .* backup\n/gm, '')
     .replaceAll(/10\.1\.0\.(\d):7401/g, (_, number: string) => new URL(nodes[Number(number) - 1] ?? '').host)
     .replace(/^( +bind) :7400/m, `$1 127.0.0.1:${port}`)

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { newestStateVersion, type Node, startApi, startNode } from '../../../src/index.ts';
 import type { BrowserRules } from '../../../src/api/port/access.ts';
+import { canTellOwners } from '../../../src/api/port/socket-owners.ts';
 import type { AccessRules } from '../../../src/api/callers.ts';
 import type { NodeService } from '../../../src/node/service.ts';
 import { until } from '../polling.ts';
@@ -37,6 +38,7 @@ export async function localNode(
       allowedHosts: [],
       allowedOrigins: [],
       asksTokens: false,
+      isOpen: !canTellOwners(),
       operatorToken: undefined,
       hasOpenMetrics: false,
       ...given,

@@ -1,5 +1,5 @@
-# The init container. It gives a new volume this pod's key or its join token, and leaves notes for the node, which sees
-# no other key, nor the administrator's token. It also runs with the image of the previous release.
+# The init container. It gives a new volume this pod's key or its join token, and the cluster's authority. It leaves notes
+# for the node, which sees no other pod's key, nor the administrator's token. It also runs with the image of the previous release.
 founders=/etc/quorate/founders
 tokens=/etc/quorate/join
 umask 077
@@ -27,8 +27,17 @@ elif [ ! -s node.toml ]; then
   sync key
   write_settings
 fi
+
+# TLS follows the Secret, also on a restored volume. Only a change is written, because the disk may be full.
+if [ -e "$founders/authority.pem" ]; then
+  cmp -s "$founders/authority.pem" authority.pem || { cat "$founders/authority.pem" > authority.pem; sync authority.pem; }
+  grep -q '^http-tls-authority' node.toml || { echo 'http-tls-authority = "authority.pem"' >> node.toml; sync node.toml; }
+elif grep -q '^http-tls-authority' node.toml; then
+  sed -i '/^http-tls-authority/d' node.toml
+fi
+
 # Some storage drivers open all files to the pod's group at each mount.
-chmod -f go= . key seal.key operator.token || true
+chmod -f go= . key seal.key operator.token authority.pem || true
 
 genesis=$(sed -n 's/^genesis *= *"\(.*\)".*/\1/p' node.toml)
 cluster_in() { sed -n 's/^  "clusterId": "\(.*\)".*/\1/p' "$1" 2>/dev/null || true; }

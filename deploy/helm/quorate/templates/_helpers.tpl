@@ -68,7 +68,7 @@ resources:
 
 {{/* The URL of the service. A certificate names it with its namespace. */}}
 {{- define "quorate.url" -}}
-{{ if (.Values.tls).secretName }}https://{{ .Release.Name }}.{{ .Release.Namespace }}.svc{{ else }}http://{{ .Release.Name }}{{ end }}:7401
+{{ if (.Values.tls).secretName }}https://{{ .Release.Name }}.{{ .Release.Namespace }}.svc{{ else }}$(SCHEME)://{{ .Release.Name }}{{ end }}:7401
 {{- end }}
 
 {{/* The URL of the pod that the variable POD names. A wildcard in a certificate needs two labels after it. */}}
@@ -76,7 +76,7 @@ resources:
 {{- if (.Values.tls).secretName -}}
 https://$(POD).{{ include "quorate.peers" . }}{{ if not .Values.domain }}.{{ .Release.Namespace }}.svc{{ end }}:7401
 {{- else -}}
-http://$(POD).{{ include "quorate.peers" . }}:7401
+$(SCHEME)://$(POD).{{ include "quorate.peers" . }}:7401
 {{- end }}
 {{- end }}
 
@@ -95,6 +95,7 @@ app.kubernetes.io/instance: {{ (index . 0).Release.Name | quote }}
 
 {{/* The variables with which a client finds the cluster. */}}
 {{- define "quorate.endpoints" -}}
+{{ include "quorate.scheme" . }}
 - name: QUORATE_ENDPOINTS
   value: {{ join "," .Values.endpoints | default (include "quorate.url" .) | quote }}
 {{- range $name, $value := include "quorate.tlsClientVariables" . | fromYaml }}

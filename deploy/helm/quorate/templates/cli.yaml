@@ -23,6 +23,7 @@ spec:
           env:
             {{- include "quorate.endpoints" . | nindent 12 }}
             - { name: QUORATE_TOKEN_FILE, value: /etc/quorate/admin/admin.token }
+          envFrom: {{- include "quorate.defaultScheme" . | nindent 12 }}
           volumeMounts:
             - { name: admin, mountPath: /etc/quorate/admin, readOnly: true }
             - { name: scratch, mountPath: /tmp }

@@ -46,6 +46,7 @@ spec:
               {{- include "quorate.container" . | nindent 14 }}
               command: [sh, -c, '{{ include "quorate.trust" . }}exec quorate snapshot save "/scratch/$(date -u +%Y%m%dT%H%M%SZ).snap" --history --timeout 30m']
               env: {{- include "quorate.client" (list . "copies") | nindent 16 }}
+              envFrom: {{- include "quorate.defaultScheme" . | nindent 16 }}
               volumeMounts:
                 - { name: scratch, mountPath: /scratch }
                 {{- include "quorate.tlsMounts" . | nindent 16 }}
@@ -65,6 +66,7 @@ spec:
               {{- include "quorate.container" . | nindent 14 }}
               command: [sh, -c, '{{ include "quorate.trust" . }}exec quorate dr drill /scratch/copies --dir /scratch']
               env: {{- include "quorate.client" (list . "copies") | nindent 16 }}
+              envFrom: {{- include "quorate.defaultScheme" . | nindent 16 }}
               volumeMounts:
                 - { name: scratch, mountPath: /scratch }
                 {{- include "quorate.tlsMounts" . | nindent 16 }}

@@ -28,8 +28,9 @@ spec:
           {{- include "quorate.container" (dict "Values" .Values "Chart" .Chart "resources" .Values.probe.resources) | nindent 10 }}
           command: [sh, -c, '{{ include "quorate.trust" . }}exec quorate probe --quiet --listen 0.0.0.0:7601 --objective {{ .Values.probe.objective }}']
           env: {{- include "quorate.client" (list . "probe") | nindent 12 }}
+          envFrom: {{- include "quorate.defaultScheme" . | nindent 12 }}
           ports:
             - { name: metrics, containerPort: 7601 }
-          volumeMounts: {{- include "quorate.tlsMounts" . | default "[]" | nindent 12 }}
-      volumes: {{- include "quorate.tlsClientVolumes" . | default "[]" | nindent 8 }}
+          volumeMounts: {{- include "quorate.tlsMounts" . | nindent 12 }}
+      volumes: {{- include "quorate.tlsClientVolumes" . | nindent 8 }}
 {{- end }}

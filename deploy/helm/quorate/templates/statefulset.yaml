@@ -46,9 +46,9 @@
 {{- $found = append $found (printf "%s=%v" $pod $volume) }}
 {{- end }}
 
-{{- /* The kubelet's own probes show no certificate, and would kill a pod that runs no node. */}}
+{{- /* The kubelet's own probes can't follow the Secret's scheme, show no certificate, and would kill a pod without a node. */}}
 {{- $check := "exec env -u QUORATE_ENDPOINTS quorate status --check" }}
-{{- $scheme := $tls.secretName | empty | ternary "HTTP" "HTTPS" }}
+{{- $kubeletProbes := and $tls.secretName (not $tls.requireClientCertificates) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -107,9 +107,10 @@ spec:
             - sh
             - -ec
             - |
-              {{- print (include "quorate.trust" .) (.Files.Get "scripts/start-node.sh") | trim | nindent 14 }}
+              {{- print ($tls.secretName | empty | ternary "" (include "quorate.trust" .)) (.Files.Get "scripts/start-node.sh") | trim | nindent 14 }}
           env:
             {{- include "quorate.pod" . | nindent 12 }}
+            {{- include "quorate.scheme" . | nindent 12 }}
             {{- range $variable, $value := $variables }}
             - { name: {{ $variable }}, value: {{ $value | quote }} }
             {{- end }}
@@ -120,28 +121,28 @@ spec:
             - { name: {{ $variable | quote }}, value: {{ include "quorate.text" $value | quote }} }
             {{- end }}
             {{- end }}
-          envFrom: {{- toYaml .Values.envFrom | nindent 12 }}
+          envFrom: {{- concat .Values.envFrom (include "quorate.defaultScheme" . | fromYamlArray) | toYaml | nindent 12 }}
           ports:
             - { name: http, containerPort: 7401 }
             - { name: peer, containerPort: 7501 }
           # A probe of liveness that needs a quorum would restart all nodes in a split of the network.
           livenessProbe:
-            {{- if or $tls.requireClientCertificates .Values.stopped }}
+            {{- if or (not $kubeletProbes) .Values.stopped }}
             exec: { command: [sh, -c, 'case " $STOPPED " in *" $POD "*) exit ;; esac; {{ $check }} live'] }
             {{- else }}
-            httpGet: { path: /livez, port: http, scheme: {{ $scheme }} }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
             {{- end }}
             timeoutSeconds: 5
             failureThreshold: 6
             # A node that hangs can't ask for the permit.
             terminationGracePeriodSeconds: 45
           readinessProbe:
-            {{- if $tls.requireClientCertificates }}
+            {{- if not $kubeletProbes }}
             exec: { command: [sh, -c, '{{ $check }} ready'] }
             periodSeconds: 5
             timeoutSeconds: 5
             {{- else }}
-            httpGet: { path: /readyz, port: http, scheme: {{ $scheme }} }
+            httpGet: { path: /readyz, port: http, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
             {{- end }}
@@ -156,7 +157,9 @@ spec:
                     exec quorate member drain --data-dir "$QUORATE_DATA_DIR" --permit {{ int .Values.permitSeconds }}s --within 15s --force
           volumeMounts:
             - { name: data, mountPath: /var/lib/quorate }
+            {{- if $tls.secretName }}
             {{- include "quorate.tlsMounts" . | nindent 12 }}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -165,7 +168,9 @@ spec:
           secret: { secretName: {{ $name | quote }}, defaultMode: 288 }
         - name: join
           secret: { secretName: {{ $name }}-join, defaultMode: 288, optional: true }
+        {{- if $tls.secretName }}
         {{- include "quorate.tlsVolumes" . | nindent 8 }}
+        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
