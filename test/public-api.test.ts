@@ -42,6 +42,7 @@ describe('public API', () => {
       'moveOut',
       'newestStateVersion',
       'nodeId',
+      'oldHeapLimit',
       'pinOf',
       'readHistoryFile',
       'readIfThere',
