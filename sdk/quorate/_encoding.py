@@ -6,12 +6,13 @@ import dataclasses
 import json
 import math
 import uuid
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Iterator
 from datetime import date, datetime
 from datetime import time as time_of_day
 from decimal import Decimal
 from enum import Enum
 from functools import partial
+from itertools import islice
 from pathlib import PurePath
 from typing import Any
 from urllib.parse import quote, urlencode
@@ -55,10 +56,20 @@ def _parameter(value: object) -> object:
     return ",".join(map(str, value)) if isinstance(value, (list, tuple, set)) else value
 
 
+def _refuse_infinite(value: object) -> None:
+    if isinstance(value, float) and not math.isfinite(value):
+        raise ValueError(f"the model has the number {value}, which JSON lacks")
+    if isinstance(value, (dict, list, tuple, set, frozenset)):
+        for each in value.values() if isinstance(value, dict) else value:
+            _refuse_infinite(each)
+
+
 def _plain(value: Any) -> Any:
     """The JSON form of a value that `json` doesn't know. A set has none, because its order differs between runs."""
     if not isinstance(value, type):
         if hasattr(type(value), "model_dump_json"):
+            # Pydantic writes null for NaN and infinity.
+            _refuse_infinite(value.model_dump())
             return json.loads(value.model_dump_json())
         # Pydantic 1
         if hasattr(type(value), "__fields__") and hasattr(type(value), "json"):
@@ -76,7 +87,32 @@ def _plain(value: Any) -> Any:
     raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
 
 
-_json_text = partial(json.dumps, ensure_ascii=False, allow_nan=False, default=_plain)
+_dumps = partial(json.dumps, ensure_ascii=False, allow_nan=False, default=_plain)
+
+
+def _json_text(value: Any, separators: tuple[str, str] | None = None) -> str:
+    """Raises TypeError or ValueError for a value that JSON can't carry, and names its field."""
+    try:
+        return _dumps(value, separators=separators)
+    except (TypeError, ValueError) as error:
+        path = ".".join(islice(_path_to_flaw(value), 12))
+        if not path:
+            raise
+        kind = TypeError if isinstance(error, TypeError) else ValueError
+        raise kind(f"{error} (in the field {path})") from error
+
+
+def _path_to_flaw(value: Any) -> Iterator[str]:
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        value = _plain(value)
+    fields = value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, (list, tuple)) else ()
+    for name, each in fields:
+        try:
+            _dumps(each)
+        except (TypeError, ValueError):
+            yield str(name)
+            yield from _path_to_flaw(each)
+            return
 
 
 def _json_body(body: Any) -> bytes:

@@ -7,7 +7,6 @@ import contextlib
 import inspect
 import queue
 import threading
-import warnings
 from collections.abc import AsyncGenerator, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
@@ -143,7 +142,7 @@ def _key_watch(
     if not key:
         raise ValueError("a watch needs a key; to follow all keys, call watch_prefix('')")
     if key.endswith("/"):
-        warnings.warn(f"watch({key!r}) follows one key; for a prefix, call watch_prefix", stacklevel=3)
+        raise ValueError(f"watch follows one key, and {key!r} ends like a prefix; call watch_prefix")
     return _Watch(nodes, key, lambda reader: [_key_feed(reader, _path("kv", key))], on_stale, on_current)
 
 

@@ -2,8 +2,8 @@ import { hash } from 'node:crypto';
 import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
 import { flawOfValues, type ValueChanges } from '../core/agent-values.ts';
 import { failure, QuorateError } from '../core/errors.ts';
-import { watchedJsonOf } from '../core/exact-json.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
+import { exactJsonOf } from '../core/json-value.ts';
 import { isObject } from '../core/object-of.ts';
 import { maxKeyLength, maxPayloadLength, maxValueLength } from '../state/bounds.ts';
 import type { CommandOf } from '../state/commands.ts';
@@ -13,9 +13,8 @@ import { isLockName, lockNameRule } from '../state/locks.ts';
 import { submissionOf, type TaskBody } from '../state/submission.ts';
 import { queuedFields, usageField } from '../state/work-fields.ts';
 import { clientOptions } from '../tasks/task-options.ts';
+import { messageOf } from './answers.ts';
 import type { Consistency, KeyChange, NewAgent, ReadOptions, TaskQuery, TaskSubmission, Usage } from './types.ts';
-import { warnOnce } from './warnings.ts';
-import { ownFields } from './legacy.ts';
 
 // Checks of what callers pass. Programs without types may pass anything, and every failure is a `QuorateError`.
 
@@ -50,8 +49,8 @@ export function submission(task: TaskSubmission, made: string): CommandOf<'Submi
   if (typeof task !== 'object' || task === null) throw new QuorateError(failure('invalid_argument', 'the task is not an object'));
   const text = jsonOf('payload', task.payload, maxPayloadLength);
   const payload: unknown = typeof task.payload === 'string' ? task.payload : JSON.parse(text);
-  checkSpelling('task', task, taskFields);
-  // A node may check the digest, so it covers only what is sent: no null, and no other fields of the backoff.
+  checkFields('task', task, taskFields);
+  // A node may check the digest, so it covers only what is sent: no null.
   const body: { -readonly [Name in keyof TaskBody]: TaskBody[Name] } = { type: task.type, payload };
   for (const name of Object.keys(task)) if (optionalFields.has(name)) Reflect.set(body, name, Reflect.get(task, name) ?? undefined);
   if (Array.isArray(body.requires)) body.requires = [...body.requires];
@@ -59,13 +58,18 @@ export function submission(task: TaskSubmission, made: string): CommandOf<'Submi
   if (Array.isArray(body.agreeOn)) body.agreeOn = [...body.agreeOn];
   if (body.labels !== undefined) body.labels = copied(body.labels);
   if (body.budget !== undefined) body.budget = copied(body.budget);
-  if (body.backoff !== undefined) body.backoff = { baseMs: body.backoff.baseMs, factor: body.backoff.factor, maxMs: body.backoff.maxMs };
+  if (body.backoff !== undefined) body.backoff = checkedBackoff(body.backoff);
   if (body.after !== undefined && !Array.isArray(body.after))
     throw new QuorateError(failure('invalid_argument', 'after must be a list of ids'));
   if (typeof body.prompt === 'string') checkTemplate(body.prompt, columnsOfPayload(payload));
   const id = taskNamed(task.id ?? made);
   // The digest of a value that is nested thousands of levels deep overflows the stack.
   return named(() => submissionOf(id, body, sha256Of, text));
+}
+
+function checkedBackoff(backoff: NonNullable<TaskBody['backoff']>): TaskBody['backoff'] {
+  checkFields('backoff', backoff, ['baseMs', 'factor', 'maxMs']);
+  return { baseMs: backoff.baseMs, factor: backoff.factor, maxMs: backoff.maxMs };
 }
 
 /** A command is encoded at the end of the turn. By then its caller may have changed an object for the next call. */
@@ -77,8 +81,8 @@ export function checkUsage(usage: Usage): void {
   if (read instanceof Flaw) throw new QuorateError(failure('invalid_argument', `usage: ${read.detail}`));
 }
 
-/** @throws QuorateError for a misspelled field. */
-export const checkAgent = (agent: NewAgent): void => checkSpelling('agent', agent, agentFields);
+/** @throws QuorateError for an unknown field. */
+export const checkAgent = (agent: NewAgent): void => checkFields('agent', agent, agentFields);
 
 /** @throws QuorateError for a name or a value that an agent can't publish. */
 export function checkValues(values: ValueChanges): void {
@@ -98,15 +102,6 @@ export function checkPurge(options: Pick<TaskQuery, 'queue' | 'type' | 'state'>)
   checkFields('purge', options, options?.state === 'dead' ? [...purgeFields, 'state'] : purgeFields);
 }
 
-/** @throws QuorateError for NaN or Infinity at any depth. JSON has null for them, which would reset the setting. */
-export function checkFinite(settings: object): void {
-  const checked = (name: string, value: unknown): unknown => {
-    if (typeof value !== 'number' || Number.isFinite(value)) return value;
-    throw new RangeError(`${name} is ${value}; give a finite number, or null for the default`);
-  };
-  named(() => JSON.stringify(settings, checked));
-}
-
 /** @throws QuorateError for text or null: the call would concern the agent of any process, as without a generation. */
 export function checkGeneration(generation: number | undefined): void {
   if (generation === undefined || (Number.isSafeInteger(generation) && generation >= 0)) return;
@@ -116,7 +111,7 @@ export function checkGeneration(generation: number | undefined): void {
 
 /** @throws QuorateError for options of a write to a key that would drop its condition. */
 export function checkWrite(options: { readonly ifVersion?: number | undefined }, ...more: readonly string[]): void {
-  checkSpelling('write', options, [...writeFields, ...more]);
+  checkFields('write', options, [...writeFields, ...more]);
   if (options.ifVersion === null)
     throw new QuorateError(failure('invalid_argument', 'ifVersion is null; use 0 for a key that must not exist'));
 }
@@ -179,32 +174,25 @@ export function checkChange(change: KeyChange): void {
 }
 
 /** @throws QuorateError for an unknown field: untyped programs may misspell one, and would get its default. */
-export function checkFields(what: string, given: object, known: readonly string[], own: readonly string[] = []): void {
+export function checkFields(what: string, given: object, known: readonly string[]): void {
   if (typeof given !== 'object' || given === null)
     throw new QuorateError(failure('invalid_argument', `the ${what} needs an object with fields; known are ${known.join(', ')}`));
   const unknown = Object.keys(given).find(
-    (field) => !known.includes(field) && !own.includes(field) && Reflect.get(given, field) !== undefined,
+    (field) => !known.includes(field) && Reflect.get(given, field) !== undefined,
   );
   if (unknown === undefined) return;
   throw new QuorateError(failure('invalid_argument', `unknown field ${unknown} of the ${what}; known are ${known.join(', ')}`));
 }
 
-/** The same, but fields of the program's own may stay. */
-function checkSpelling(what: string, given: object, known: readonly string[]): void {
-  if (isObject(given) && Object.keys(given).every((field) => known.includes(field))) return;
-  checkFields(what, given, known, typeof given === 'object' && given !== null ? ownFields(what, given, known) : []);
-}
-
 /** JSON text within the cluster's limit. @throws QuorateError */
 export function jsonOf(what: string, value: unknown, maxLength: number): string {
   try {
-    const text = watchedJsonOf(value ?? null, (loss) => warnOnce(`quorate sends JSON: ${loss}`));
-    if (text === undefined) throw new TypeError(`it is a ${typeof value}`);
+    const text = exactJsonOf(value);
     checkLength(what, text, maxLength);
     return text;
   } catch (error) {
     if (error instanceof QuorateError) throw error;
-    throw new QuorateError(failure('invalid_argument', `the ${what} is not JSON: ${String(error)}`), { cause: error });
+    throw new QuorateError(failure('invalid_argument', `the ${what} is not JSON: ${messageOf(error)}`), { cause: error });
   }
 }
 

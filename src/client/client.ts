@@ -23,7 +23,7 @@ import { taskCalls } from './calls/tasks.ts';
 import { type TypedTasks, typedTasks } from './calls/typed-tasks.ts';
 import { voteCalls } from './calls/votes.ts';
 import { clientAccessOf } from './contexts/client-access.ts';
-import { warnOfUnknown, withWarnings } from './known-options.ts';
+import { checkOptions, withKnownOptions } from './known-options.ts';
 import { ClientCells } from './link/cells.ts';
 import { Http } from './link/http.ts';
 import { directoryFor } from './link/voter-directory.ts';
@@ -88,9 +88,9 @@ export class QuorateClient {
 
   /** @throws QuorateError if an endpoint is not a valid address, the token is malformed, or the context is unusable. */
   constructor(given: ClientOptions = {}, simulated?: Surroundings) {
+    checkOptions('createClient', given, clientOptions);
     // A client in other surroundings reads no variables, and opens no sockets of its own.
     const access = clientAccessOf(given, simulated === undefined ? process.env : {});
-    warnOfUnknown('createClient', given, clientOptions);
     const voters = simulated === undefined ? directoryFor({ ...access, signal: this.closed }) : undefined;
     const [{ endpoints, token, tls }, { timeoutMs = 10_000 }] = [access, given];
     const surroundings = simulated ?? (tls === undefined ? realSurroundings : secureSurroundings(tls));
@@ -105,8 +105,8 @@ export class QuorateClient {
     this.#via = via;
     this.beats = new Beats(surroundings, (kind, args, options) => via.request(kind, args, options));
 
-    this.tasks = withWarnings('tasks', taskCalls(via), knownOptions.tasks);
-    this.agents = withWarnings(
+    this.tasks = withKnownOptions('tasks', taskCalls(via), knownOptions.tasks);
+    this.agents = withKnownOptions(
       'agents',
       agentCalls(via, (beat, options) => this.beats.send(beat, options)),
       knownOptions.agents,
@@ -116,19 +116,19 @@ export class QuorateClient {
     this.tickets = ticketCalls(via);
     this.sources = sourceCalls(via);
     this.landings = landingCalls(via);
-    this.kv = withWarnings('kv', keyCalls(via), knownOptions.kv);
-    this.sessions = withWarnings('sessions', sessionCalls(via), knownOptions.sessions);
-    this.locks = withWarnings('locks', lockCalls(via), knownOptions.locks);
-    this.queues = withWarnings('queues', queueCalls(via), knownOptions.queues);
-    this.routes = withWarnings('routes', routeCalls(via), knownOptions.routes);
-    this.groups = withWarnings('groups', groupCalls(via), knownOptions.groups);
-    this.swarms = withWarnings('swarms', swarmCalls(via), knownOptions.swarms);
-    this.batches = withWarnings('batches', batchCalls(via), knownOptions.batches);
-    this.history = withWarnings('history', historyCalls(via), knownOptions.history);
-    this.schedules = withWarnings('schedules', scheduleCalls(via), knownOptions.schedules);
-    this.messages = withWarnings('messages', messageCalls(via), knownOptions.messages);
-    this.reservations = withWarnings('reservations', reservationCalls(via), knownOptions.reservations);
-    this.secrets = withWarnings('secrets', secretCalls(this.#cells.http, oneEach), knownOptions.secrets);
+    this.kv = withKnownOptions('kv', keyCalls(via), knownOptions.kv);
+    this.sessions = withKnownOptions('sessions', sessionCalls(via), knownOptions.sessions);
+    this.locks = withKnownOptions('locks', lockCalls(via), knownOptions.locks);
+    this.queues = withKnownOptions('queues', queueCalls(via), knownOptions.queues);
+    this.routes = withKnownOptions('routes', routeCalls(via), knownOptions.routes);
+    this.groups = withKnownOptions('groups', groupCalls(via), knownOptions.groups);
+    this.swarms = withKnownOptions('swarms', swarmCalls(via), knownOptions.swarms);
+    this.batches = withKnownOptions('batches', batchCalls(via), knownOptions.batches);
+    this.history = withKnownOptions('history', historyCalls(via), knownOptions.history);
+    this.schedules = withKnownOptions('schedules', scheduleCalls(via), knownOptions.schedules);
+    this.messages = withKnownOptions('messages', messageCalls(via), knownOptions.messages);
+    this.reservations = withKnownOptions('reservations', reservationCalls(via), knownOptions.reservations);
+    this.secrets = withKnownOptions('secrets', secretCalls(this.#cells.http, oneEach), knownOptions.secrets);
   }
 
   /** The tasks of a type that `defineTask` has described. */
@@ -148,14 +148,14 @@ export class QuorateClient {
   }
 
   /** The cluster as seen by the node that answers. */
-  status(options: CallOptions = {}): Promise<ClusterStatus> {
-    warnOfUnknown('status', options, { signal: true, timeoutMs: true, cell: true });
-    return this.#via.get('/v1/status', options);
+  async status(options: CallOptions = {}): Promise<ClusterStatus> {
+    checkOptions('status', options, { signal: true, timeoutMs: true, cell: true });
+    return await this.#via.get('/v1/status', options);
   }
 
   /** The cluster's events as they happen, from any reachable node, until the signal aborts or the client is closed. */
   events(options: EventOptions = {}): AsyncGenerator<ClusterEvent> {
-    warnOfUnknown('events', options, { from: true, kinds: true, signal: true });
+    checkOptions('events', options, { from: true, kinds: true, signal: true });
     return this.#cells.events(options);
   }
 

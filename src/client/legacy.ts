@@ -1,9 +1,7 @@
 // The forms of the client's calls in release 0.1.0.
 
-import { editDistance } from '../core/edit-distance.ts';
 import type { ResultValue } from '../state/results.ts';
 import type { CallOptions, ClaimedTask, ClaimOptions, KeyRecord } from './types.ts';
-import { warnOnce } from './warnings.ts';
 
 /** The answer of the log, as a part of the answer to a write. */
 export interface LegacyAnswer {
@@ -70,24 +68,3 @@ export const withPutWith = <Keys extends { put(key: string, value: string): Prom
       () => onEnd(true),
     ),
 });
-
-/**
- * @deprecated Returns the program's own fields of a task, an agent or a write, which are ignored with a warning. A
- * field that resembles an absent one is not among them, because the call would get the default of that.
- */
-export function ownFields(what: string, given: object, known: readonly string[]): readonly string[] {
-  const has = (field: string): boolean => Reflect.get(given, field) !== undefined;
-  const isOwn = (field: string): boolean =>
-    !known.includes(field) && has(field) && known.every((name) => has(name) || !resembles(field, name));
-  const own = Object.keys(given).filter(isOwn);
-  for (const field of own) warnOnce(`quorate ignores the field ${field} of the ${what}; known are ${known.join(', ')}`);
-  return own;
-}
-
-const lettersOf = (name: string): string => name.toLowerCase().replaceAll(/[-_]/g, '');
-
-/** `ttl`, `ttl_ms` and `tllMs` resemble `ttlMs`. */
-function resembles(field: string, known: string): boolean {
-  const [given, meant] = [lettersOf(field), lettersOf(known)];
-  return (given.length >= 3 && meant.includes(given)) || editDistance(given, meant) <= Math.floor(meant.length / 3);
-}

@@ -1,6 +1,6 @@
 import { failure, QuorateError } from '../core/errors.ts';
 import { jsonOf } from './arguments.ts';
-import { warnOfUnknown } from './known-options.ts';
+import { checkOptions } from './known-options.ts';
 
 interface SchemaIssue {
   readonly message: string;
@@ -28,7 +28,7 @@ export interface TaskDefinition<Given = unknown, Payload = Given, Returned = unk
 export function defineTask<Given = unknown, Payload = Given, Returned = unknown, Result = Returned>(
   definition: TaskDefinition<Given, Payload, Returned, Result>,
 ): TaskDefinition<Given, Payload, Returned, Result> {
-  warnOfUnknown('defineTask', definition, { type: true, payload: true, result: true });
+  checkOptions('defineTask', definition, { type: true, payload: true, result: true });
   const isSchema = (schema: StandardSchema | undefined): boolean =>
     schema === undefined || typeof schema?.['~standard']?.validate === 'function';
   if (typeof definition?.type === 'string' && isSchema(definition.payload) && isSchema(definition.result)) return definition;

@@ -66,16 +66,3 @@ function addName(names: Set<string>, written: string, position: number): void {
   if (names.has(name)) throw new InexactJson(`an object has the field ${JSON.stringify(name.slice(0, 64))} twice; keep one`, position);
   names.add(name);
 }
-
-/** Like `JSON.stringify`, but calls `onLoss` for each part that JSON turns into null or an empty object. */
-export function watchedJsonOf(value: unknown, onLoss: (loss: string) => void): string | undefined {
-  const text: string | undefined = JSON.stringify(value);
-  // A replacer is slow, so it runs only if the text may have lost something.
-  if (text === undefined || value === null || !(text.includes('null') || text.includes('{}'))) return text;
-  return JSON.stringify(value, (name, part: unknown) => {
-    if (typeof part === 'number' && !Number.isFinite(part)) onLoss(`${name || 'it'} is ${part}, and arrives as null; send a string`);
-    if ((part instanceof Map || part instanceof Set) && part.size > 0)
-      onLoss(`${name || 'it'} is a ${part.constructor.name}, and arrives empty; send an object or an array`);
-    return part;
-  });
-}

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { shownJson } from '../../src/api/text.ts';
-import { watchedJsonOf } from '../../src/core/exact-json.ts';
 import { parseJson } from '../../src/core/parse-json.ts';
 
 describe('api: JSON', () => {
@@ -34,15 +33,6 @@ describe('api: JSON', () => {
 
   for (const text of ['{"a":1,"b":{},"a":2}', String.raw`[{"a":1,"\u0061":2}]`])
     it(`refuses ${text}`, () => expect(() => parseJson(text)).to.throw(SyntaxError, 'the field "a" twice'));
-
-  it('tells of the null for NaN, and of the empty object for a Map', () => {
-    const losses: string[] = [];
-
-    const text = watchedJsonOf({ mean: Number.NaN, seen: new Map([[1, 2]]), a: null, b: {} }, (loss) => losses.push(loss));
-
-    expect(text).to.equal('{"mean":null,"seen":{},"a":null,"b":{}}');
-    expect(losses.map((loss) => loss.split(',')[0])).to.deep.equal(['mean is NaN', 'seen is a Map']);
-  });
 
   it('shows such numbers where an older release let them in', () => {
     expect(shownJson('{"id":12345678901234567890}')).to.deep.equal({ id: 12345678901234567000 });

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { createClient, createWorker, type QuorateClient } from '../../src/index.ts';
+import { createClient, type QuorateClient } from '../../src/index.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
-describe('api: watches and options of the library', () => {
+describe('api: watches of the library', () => {
   let node: LocalNode;
   let client: QuorateClient;
 
@@ -15,14 +15,6 @@ describe('api: watches and options of the library', () => {
     client.close();
     await node.stop();
   });
-
-  async function warningsOf(run: () => Promise<void>): Promise<readonly string[]> {
-    const warnings: string[] = [];
-    const emitWarning: unknown = Reflect.get(process, 'emitWarning');
-    Reflect.set(process, 'emitWarning', (warning: string) => warnings.push(warning.replace(/; .*/, '')));
-    await run().finally(() => Reflect.set(process, 'emitWarning', emitWarning));
-    return warnings;
-  }
 
   it('a watch of a prefix yields its keys, their changes and their ends, until the signal aborts', async () => {
     const end = new AbortController();
@@ -40,13 +32,9 @@ describe('api: watches and options of the library', () => {
     expect(await last).to.include({ done: true });
   });
 
-  it('a name that ends with a slash is still one key, with a warning', async () => {
-    const warnings = await warningsOf(async () => {
-      expect(await client.kv.watch('app/').next()).to.deep.equal({ done: false, value: undefined });
-      client.kv.watch('quiet/', { prefix: false });
-    });
-
-    expect(warnings).to.deep.equal(['quorate watches only the key "app/"']);
+  it('a name that ends with a slash is refused, unless the call says whether it is a prefix', async () => {
+    expect(() => client.kv.watch('app/')).to.throw('pass { prefix: true }');
+    expect(await client.kv.watch('app/', { prefix: false }).next()).to.deep.equal({ done: false, value: undefined });
   });
 
   it('server-sent events have a proof on request, after the events before it', async () => {
@@ -56,31 +44,5 @@ describe('api: watches and options of the library', () => {
     for await (const piece of body ?? []) if ((text += Buffer.from(piece).toString()).includes('current"')) break;
 
     expect(text.match(/^event: \w+/gm)).to.deep.equal(['event: key', 'event: current']);
-  });
-
-  it('a call warns of each option that it ignores, and goes on', async () => {
-    await client.kv.put('short', '', { ttlMs: 60_000 });
-
-    const warnings = await warningsOf(async () => {
-      await client.kv.touch('short', { ttlMs: 1, timeoutMs: 5000, other: undefined } as never);
-      await client.tasks.submit({ type: 't' }, { priority: 9 } as never);
-      await client.tasks.list({ limit: 1 } as never).next();
-      const { generation } = await client.agents.register({ id: 'a', capabilities: [] });
-      await client.agents.heartbeat('a', generation, { labels: {} } as never);
-      await client.agents.claim('a', generation, { type: 't' } as never);
-      await client.agents.claim('a', generation, 1, 0, ['t']);
-      createWorker({ client, agent: { id: 'w', capabilities: [] }, concurrency: 4 } as never);
-      createClient({ endpoints: [node.base], timeout: 1 } as never).close();
-    });
-
-    expect(warnings.map((warning) => warning.replace('quorate ignores the ', ''))).to.deep.equal([
-      'option ttlMs of kv.touch',
-      'option priority of tasks.submit',
-      'limit of a list, which yields all items',
-      'option labels of agents.heartbeat',
-      'option type of agents.claim',
-      'option concurrency of createWorker',
-      'option timeout of createClient',
-    ]);
   });
 });

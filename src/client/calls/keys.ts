@@ -14,7 +14,6 @@ import {
 } from '../arguments.ts';
 import { type KeyListing, withFirstPage, withPutWith } from '../legacy.ts';
 import type { CallOptions, KeyChange, KeyRecord, ReadOptions, WriteOptions } from '../types.ts';
-import { warnOnce } from '../warnings.ts';
 import type { WholePrefix } from '../watch/prefix-feed.ts';
 import type { KeyUpdate } from '../watch/prefix-view.ts';
 import type { Requester } from './requester.ts';
@@ -86,7 +85,7 @@ function keyWatch(via: Requester): KeyWatch {
     if (prefix === true) return watchPrefix(via, key, options);
     // The command `kv watch` takes a name that ends with a slash for a prefix.
     if (prefix === undefined ? typeof key === 'string' && key.endsWith('/') : prefix !== false)
-      warnOnce(`quorate watches only the key ${JSON.stringify(key)}; pass { prefix: true } for all keys that begin with it`);
+      throw new QuorateError(failure('invalid_argument', `pass { prefix: true } to watch all keys that begin with ${JSON.stringify(key)}, or { prefix: false } for that key alone`));
     return watchKey<KeyRecord>(via, key, () => `/v1/kv/${encodeURIComponent(key)}`, options);
   }
   return watch;

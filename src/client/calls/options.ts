@@ -8,7 +8,7 @@ const report = { ...write, usage: true, model: true, serialized: true } as const
 const gate = { ...write, by: true, reason: true } as const;
 const agentReport = { status: true, load: true, latencyMs: true, successRate: true, seq: true } as const;
 
-/** The options of every public method. The build fails if a method or an option is missing (`withWarnings`). */
+/** The options of every public method. The build fails if a method or an option is missing (`withKnownOptions`). */
 export const knownOptions = {
   tasks: {
     submit: [1, { ...write, whenFull: true }],
@@ -18,7 +18,7 @@ export const knownOptions = {
     output: [1, { ...read, attempt: true, after: true, attemptFence: true }],
     attach: [4, call],
     file: [2, { ...read, attempt: true }],
-    list: [1, read],
+    list: { iterator: [1, read] },
     cancel: [1, write],
     retry: [1, { ...write, from: true }],
     signal: [3, write],
@@ -39,9 +39,9 @@ export const knownOptions = {
   batches: {
     submit: [3, { ...abortable, batchBudget: true }],
     get: [1, read],
-    list: [0, read],
+    list: { iterator: [0, read] },
     wait: [1, abortable],
-    results: [1, { ...read, state: true }],
+    results: { iterator: [1, { ...read, state: true }] },
     retry: [1, { ...write, states: true, from: true }],
     cancel: [1, write],
     setBudget: [2, write],
@@ -49,8 +49,8 @@ export const knownOptions = {
     resume: [1, write],
   },
   history: {
-    list: [1, read],
-    export: [1, read],
+    list: { iterator: [1, read] },
+    export: { iterator: [1, read] },
     get: [1, read],
     stats: [1, read],
     erase: [1, write],
@@ -74,7 +74,7 @@ export const knownOptions = {
     reportCrash: [2, write],
     wake: [1, write],
     get: [1, read],
-    list: [1, read],
+    list: { iterator: [1, read] },
   },
   kv: {
     put: 'unchecked',
@@ -82,18 +82,18 @@ export const knownOptions = {
     get: [1, read],
     delete: 'unchecked',
     txn: 'unchecked',
-    list: [1, read],
-    watch: [1, { ...watch, prefix: true, whole: true }],
+    list: { iterator: [1, read] },
+    watch: { iterator: [1, { ...watch, prefix: true, whole: true }] },
     touch: [1, touch],
   },
-  sessions: { put: 'unchecked', get: [1, read], touch: [1, touch], delete: 'unchecked', list: [1, read], watch: [1, watch] },
-  locks: { get: [1, read], list: [1, read], watch: [1, watch], break: [1, write] },
-  queues: { list: [0, read], get: [1, read], stats: [1, read], set: [2, write], delete: [1, write] },
+  sessions: { put: 'unchecked', get: [1, read], touch: [1, touch], delete: 'unchecked', list: { iterator: [1, read] }, watch: { iterator: [1, watch] } },
+  locks: { get: [1, read], list: { iterator: [1, read] }, watch: { iterator: [1, watch] }, break: [1, write] },
+  queues: { list: { iterator: [0, read] }, get: [1, read], stats: [1, read], set: [2, write], delete: [1, write] },
   routes: { get: [0, read], set: [1, { ...write, ifVersion: true }], test: [1, read] },
-  groups: { list: [0, read], get: [1, read], move: [2, { ...write, fence: true }], checkpoint: [3, write], sendState: [4, write] },
+  groups: { list: { iterator: [0, read] }, get: [1, read], move: [2, { ...write, fence: true }], checkpoint: [3, write], sendState: [4, write] },
   swarms: { broadcast: [2, write], drain: [1, { ...write, withinMs: true }] },
-  schedules: { list: [0, read], get: [1, read], set: [2, write], pause: [1, write], resume: [1, write], delete: [1, write] },
+  schedules: { list: { iterator: [0, read] }, get: [1, read], set: [2, write], pause: [1, write], resume: [1, write], delete: [1, write] },
   messages: { send: [1, write], list: [1, { ...read, limit: true }], read: [2, write] },
-  reservations: { take: [1, write], list: [0, { ...read, agent: true }], release: [1, write] },
+  reservations: { take: [1, write], list: { iterator: [0, { ...read, agent: true }] }, release: [1, write] },
   secrets: { put: [2, { genesis: true, allowUnguarded: true }], ask: [1, { openForMs: true }], read: [1, { waitMs: true }] },
 } as const;

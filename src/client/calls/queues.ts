@@ -1,5 +1,5 @@
 import type { StrategyName } from '../../tasks/strategies/all.ts';
-import { checkFinite, inPath } from '../arguments.ts';
+import { inPath } from '../arguments.ts';
 import type { ReadOptions, TaskSubmission, WaitReason, WriteOptions } from '../types.ts';
 import type { QueueStatsRecord } from './queue-stats.ts';
 import type { Requester } from './requester.ts';
@@ -65,10 +65,8 @@ export const queueCalls = (via: Requester) => ({
   stats: (name: string, options: ReadOptions = {}) =>
     via.send<QueueStatsRecord>('GET', `/v1/queues/${inPath(name)}/stats`, undefined, options),
   /** Creates the queue, or changes the settings that are named. */
-  set: async (name: string, changes: QueueChanges = {}, options: WriteOptions = {}) => {
-    checkFinite(changes);
-    return await via.send<QueueRecord>('PUT', `/v1/queues/${inPath(name)}`, changes, options);
-  },
+  set: async (name: string, changes: QueueChanges = {}, options: WriteOptions = {}) =>
+    await via.send<QueueRecord>('PUT', `/v1/queues/${inPath(name)}`, changes, options),
   delete: (name: string, options: WriteOptions = {}) =>
     via.send<{ index: number; dead?: { count: number; newest: string[] } }>('DELETE', `/v1/queues/${inPath(name)}`, undefined, options),
 });

@@ -1,5 +1,5 @@
 import { type Backoff, jittered, retryPauseMs } from '../../core/backoff.ts';
-import { QuorateError } from '../../core/errors.ts';
+import { failure, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import type { SingleCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
@@ -11,7 +11,6 @@ import type { HttpQuery, Method } from '../link/http-options.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { pause } from '../timers.ts';
 import type { CallOptions, ReadOptions, WriteOptions } from '../types.ts';
-import { warnOnce } from '../warnings.ts';
 import { itemsOf } from './pages.ts';
 
 /**
@@ -105,7 +104,7 @@ export class Requester {
 
   list<T>(path: string, options: ReadOptions, query: HttpQuery = {}): AsyncGenerator<T> {
     for (const name of ['limit', 'cursor'])
-      if (query[name] !== undefined) warnOnce(`quorate ignores the ${name} of a list, which yields all items; leave the loop early`);
+      if (query[name] !== undefined) throw new QuorateError(failure('invalid_argument', `a list has no ${name}, and yields all items; leave the loop early`));
     return itemsOf((page) => this.get(path, options, { ...query, ...page }));
   }
 

@@ -6,13 +6,13 @@ import { isOmitted } from '../../tasks/handed-texts.ts';
 import { handlerOptions, pickOptions } from '../../tasks/task-options.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { failedWith } from '../answers.ts';
-import { warnOfUnknown } from '../known-options.ts';
+import { flawOfOptions, type Names } from '../known-options.ts';
 import type { LoadedSteps } from '../calls/steps.ts';
 import type { QuorateClient } from '../client.ts';
 import { pause } from '../timers.ts';
 import type { AttachedFile } from '../types.ts';
 import type { Attempt, AttemptEvent } from './attempt.ts';
-import type { TaskContext, TaskHandler, WorkerTask } from './handler.ts';
+import { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
 import type { Leases } from './leases.ts';
 import { type HandlerOutcome, outcomeOfResult, outcomeOfThrown } from './outcome.ts';
 import { excused } from './step-rejections.ts';
@@ -189,6 +189,13 @@ export function reportModel(context: object, model: string): void {
   call?.noteModel(model.slice(0, maxModelLength).replaceAll(/[\p{Cs}\p{Cc}]/gu, '\uFFFD'));
 }
 
+/** @throws FatalTaskError for an unknown option, which would be the same in every attempt. */
+function checked<Options>(verb: string, given: Options, known: NoInfer<Names<Options>>): Options {
+  const flaw = flawOfOptions(`ctx.${verb}`, given, known);
+  if (flaw !== undefined) throw new FatalTaskError(flaw);
+  return given;
+}
+
 /** One getter for all contexts. V8 would keep a getter of its own, and so the task, until a full garbage collection. */
 const lazySignal = {
   enumerable: true,
@@ -234,16 +241,16 @@ class HandlerContext implements TaskContext {
     this.step = (name, run, options) => excused(call.steps.step(name, run, options));
     this.save = (value, options) =>
       excused(
-        call.steps.save(value, warnOfUnknown('save', options, { stay: true })?.stay === true).then((saved) => void (this.saved = saved)),
+        call.steps.save(value, checked('save', options, { stay: true })?.stay === true).then((saved) => void (this.saved = saved)),
       );
     this.sleep = (name, time) => excused(call.steps.sleep(name, time));
     this.waitFor = (name, signals, options) =>
-      excused(call.steps.waitFor(name, signals, warnOfUnknown('waitFor', options, { timeout: true })?.timeout));
+      excused(call.steps.waitFor(name, signals, checked('waitFor', options, { timeout: true })?.timeout));
     this.ask = (name, question) => excused(call.steps.ask(name, question));
     this.spawn = (name, tasks, options) =>
-      excused(call.steps.spawn(name, tasks, warnOfUnknown('spawn', options, { detached: true })?.detached === true));
+      excused(call.steps.spawn(name, tasks, checked('spawn', options, { detached: true })?.detached === true));
     this.join = (name, spawns, options) =>
-      excused(call.steps.join(name, spawns, warnOfUnknown('join', options, { first: true })?.first === true));
+      excused(call.steps.join(name, spawns, checked('join', options, { first: true })?.first === true));
     this.onCancel = (name, cleanUp) => excused(call.steps.onCancel(name, cleanUp));
     this.onPause = (cleanUp) => call.steps.onPause(cleanUp);
     const { saved } = call.loaded;

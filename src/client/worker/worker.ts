@@ -7,7 +7,7 @@ import { isTemporary } from '../../core/retry.ts';
 import { defaultTtlMs, maxTags } from '../../state/bounds.ts';
 import { checkHandler, checkValues } from '../arguments.ts';
 import type { QuorateClient } from '../client.ts';
-import { warnOfUnknown } from '../known-options.ts';
+import { checkOptions } from '../known-options.ts';
 import type { TaskDefinition } from '../task-definition.ts';
 import { checkLimits, pause } from '../timers.ts';
 import type { AgentCommand, SeatState } from '../types.ts';
@@ -56,7 +56,7 @@ export class Worker {
   /** @param like deprecated: a worker whose handlers this one shares. */
   constructor(options: WorkerOptions, like?: Worker) {
     const { client, patienceMs, onCommands = () => {}, onError: tell = warn, onHeard = () => {}, onRegistered } = options;
-    warnOfUnknown('createWorker', options, workerOptions);
+    checkOptions('createWorker', options, workerOptions);
     const agent = { ...options.agent, capabilities: options.agent.capabilities ?? [] };
     // An error that a callback throws is the program's, but must not end the loop that calls it.
     const onError = (trouble: unknown): void => void Promise.resolve().then(() => tell(trouble));
@@ -211,7 +211,7 @@ export class Worker {
    */
   async drain(options: { readonly deadlineMs?: number; readonly signal?: AbortSignal } = {}): Promise<void> {
     const { deadlineMs = 10_000, signal } = options;
-    warnOfUnknown('worker.drain', options, { deadlineMs: true, signal: true });
+    checkOptions('worker.drain', options, { deadlineMs: true, signal: true });
     checkLimits({ signal, timeoutMs: deadlineMs }, 'deadlineMs');
     const runner = this.#runner;
     const isIdle = (): boolean => !this.#claimer.isActive && runner.size === 0 && runner.busy === 0;
