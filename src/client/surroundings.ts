@@ -46,6 +46,8 @@ export interface Surroundings extends Timers {
 
 /** How long a node may take to accept a connection. */
 const usualHandshakeMs = 3000;
+/** The time to connect for an HTTP request, and for which an unused connection stays open. */
+const connectionMs = 10_000;
 
 /**
  * Masks protect proxies from scripts in web pages (RFC 6455, 10.3), and a program is none. With zeros, neither side
@@ -103,7 +105,7 @@ function randomIds(): () => string {
 export const realSurroundings: Surroundings = {
   ...systemTimers,
   connect: (url, headers, handshakeMs) => openSocket(url, { headers }, handshakeMs),
-  fetch: (url, init) => fetch(url, init),
+  fetch: secureFetch({ timeout: connectionMs }),
   now: sleeplessClock(
     () => systemClock.monotonicMs(),
     () => Date.now(),
@@ -119,5 +121,5 @@ export const realSurroundings: Surroundings = {
 export const secureSurroundings = (tls: ClientTls): Surroundings => ({
   ...realSurroundings,
   connect: (url, headers, handshakeMs) => openSocket(url, { headers, ...tls }, handshakeMs),
-  fetch: secureFetch(tls),
+  fetch: secureFetch({ ...tls, timeout: connectionMs }),
 });

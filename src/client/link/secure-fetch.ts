@@ -40,9 +40,14 @@ async function* atMost(maxBytes: number, body: AsyncIterable<Uint8Array>): Async
   }
 }
 
+function closeUnused({ freeSockets }: Agent): void {
+  for (const socket of Object.values(freeSockets).flat()) socket?.destroy();
+}
+
 /**
- * `fetch` with certificates of the client's own choice. The built-in one has no option for that, and loading it takes
- * longer than a whole command of the executable. `own` makes all connections in place of Node's agents.
+ * `fetch` over direct connections of HTTP/1.1, with certificates of the client's own choice. The built-in one may send
+ * a token to the environment's proxy, and shares one connection of HTTP/2 between all calls, even a dead one. `own`
+ * makes all connections in place of Node's agents.
  */
 export function secureFetch(
   { maxTextBytes, ...tls }: HttpsOptions = {},
@@ -56,12 +61,18 @@ export function secureFetch(
     const agent = own ?? agents.get(protocol) ?? new Pool({ keepAlive: true, ...tls });
     agents.set(protocol, agent);
     return new Promise<HttpAnswer>((resolve, reject) => {
+      let isAnswered = false;
       const asked = request(url, { agent, method, headers, signal }, (answer) => {
+        isAnswered = true;
         const { statusCode: status = 0 } = answer;
         const read = (): Promise<string> => text(maxTextBytes === undefined ? answer : atMost(maxTextBytes, answer));
         resolve({ ok: status >= 200 && status < 300, status, rawHeaders: answer.headers, body: answer, text: read });
       });
-      asked.once('error', reject);
+      asked.once('error', (error) => {
+        // If this connection has fallen silent, so have the unused ones beside it.
+        if (asked.reusedSocket && !isAnswered) closeUnused(agent);
+        reject(error);
+      });
       asked.once('timeout', () => {
         // The code is that of the built-in `fetch`.
         if (asked.socket?.connecting === true)
