@@ -17,7 +17,7 @@ _MAX_WAIT = 365 * 86400
 _POLL = 5.0
 # Time for a node to answer, beyond what it was asked to wait.
 _ANSWER = 3.0
-# Time for which a result is offered to a cluster that doesn't answer, unless the lease is longer.
+# Time for which a result is offered to nodes that fail with internal errors, unless the lease is longer.
 _REPORT = 60.0
 # Time for a handler to end after it was told to. Then its task is reported without it.
 _PATIENCE = 10.0

@@ -430,7 +430,8 @@ class Worker:
     def _report(self, ctx: Context, verb: str, body: dict[str, Any]) -> None:
         path, key = _path("tasks", ctx._task.id, f"/{verb}"), uuid.uuid4().hex
         body = {"fence": ctx.fence, **body, **_fields(usage=ctx._news.get("usage"))}
-        end, failures = math.inf if ctx._hold_ms else _now() + max(_REPORT, ctx._lease), 0
+        failing_since = _now()
+        failures = 0
         while not self._has_ended:
             try:
                 self._nodes.ask("POST", path, body, _ANSWER, key)
@@ -442,7 +443,10 @@ class Worker:
                     return self._refuse(ctx, f"step {body['name']} can't be saved: {error.detail}")
                 if error.code in ("invalid_argument", "upgrade_unfinished") and body.keys() & {"stack", "rest"}:
                     return self._report(ctx, "fail", _plain_failure(body))
-                if not error.is_temporary or _now() >= end:
+                # After an outage of any length, the cluster may still hold the task for this worker.
+                if ctx._hold_ms or error.status != 500:
+                    failing_since = _now()
+                if not error.is_temporary or _now() >= failing_since + max(_REPORT, ctx._lease):
                     _log.warning("attempt %d of task %s doesn't count: %s", ctx.attempt, ctx._task.id, error)
                     self._unconfirmed.append(ctx.fence)
                     return

@@ -21,9 +21,9 @@ export type StopReason =
   | 'cancelled'
   /** The worker drains, or has more tasks than it can begin. */
   | 'released'
-  /** No renewal was answered for most of the agent's time to live. The lease itself is longer. */
+  /** No renewal was answered in time. The cluster may still hold the task for this worker. */
   | 'cut-off'
-  /** The lease has ended, by the cluster's word or by the worker's clock. */
+  /** The cluster has ended the lease, or the worker has ended. */
   | 'lost'
   | 'timed-out';
 
@@ -197,7 +197,9 @@ export class Attempt {
   #stepRunning(event: AttemptEvent, nowMs: number): Actions {
     if (event.is === 'handler-ended') return [{ is: 'vacate' }, ...this.#report(event.outcome)];
     if (event.is === 'lapse' && this.isPatient && this.activity === 'bookkeeping') return [];
-    if (event.is === 'stop' || event.is === 'lapse') return this.#stop(event.reason, nowMs);
+    // Only the cluster can say that the lease is lost. If it was down, it still holds the task, and needs a release.
+    if (event.is === 'lapse') return this.#stop('cut-off', nowMs);
+    if (event.is === 'stop') return this.#stop(event.reason, nowMs);
     if (event.is === 'tick' && this.#isTimedOut(nowMs)) return this.#stop('timed-out', nowMs);
     return event.is === 'worker-ended' ? [...this.#stop('lost', nowMs), ...this.#finish()] : [];
   }

@@ -148,11 +148,11 @@ export class WorkerLease {
     return this.#proof.leaseMs === this.#holdMs;
   }
 
-  /** When the lease itself is over. With a shorter time to live, the worker's certainty ends before that. */
+  /** When the lease itself is over. The time to live may end the worker's certainty before that. */
   get #endsMs(): number {
     const { by, sentMs, leaseMs } = this.#proof;
     if (by === 'claim') return sentMs + leaseMs;
-    return sentMs + (this.#ttlMs < leaseMs ? 0.9 * leaseMs : this.certainMs);
+    return sentMs + 0.9 * leaseMs;
   }
 
   /** After an answer that has used up most of its time, the next renewal is due at once. */

@@ -13,7 +13,7 @@ import { commandBytes, newUpload, type SendWindow, sendWindowOf, type Upload } f
 import { cellOfTask, leaveSilentNode } from './silent-node.ts';
 
 const retries: Backoff = { firstMs: 250, maxMs: 2000 };
-/** How long a report may fail at nodes that are reachable and have room, unless the task's lease is longer. */
+/** How long a report may fail although the cluster serves and has room, unless the task's lease is longer. */
 const minPatienceMs = 60_000;
 /** How long a report waits at least for the last output before it. */
 const minOutputMs = 1000;
@@ -242,8 +242,7 @@ export class Reporter {
     // The cluster accepts the repeat of a result that it has. It refuses that of any other report.
     if (report.is === 'result' && !isTemporary(error)) return onFailed(attempt, report, error);
     const nowMs = client.surroundings.now();
-    const isExcused = attempt.isPatient ? isTemporary(error, 'overload') : failedWith(error, 'overloaded', 'unavailable');
-    const sinceMs = failures === undefined || isExcused ? nowMs : failures.sinceMs;
+    const sinceMs = failures === undefined || isTemporary(error, 'overload') ? nowMs : failures.sinceMs;
     if (!isTemporary(error) || nowMs >= sinceMs + Math.max(minPatienceMs, attempt.task.leaseMs))
       return onFailed(attempt, report, failures?.mayHaveArrived === true ? asUnknown(error) : error);
     if (report.is === 'result' && failedWith(error, 'overloaded')) this.#onRefused(attempt);

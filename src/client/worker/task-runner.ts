@@ -400,7 +400,7 @@ export class TaskRunner {
 }
 
 function cutOffError({ task, isPatient }: Attempt): Error {
-  const time = isPatient ? "longer than the worker's patience or the task's lease" : "most of the agent's ttlMs";
+  const time = isPatient ? "longer than the worker's patience or the task's lease" : "most of the task's lease or the agent's ttlMs";
   const why = `no node answered, or this process was blocked, for ${time}`;
   return new QuorateError(failure('unavailable', `task ${task.taskId} is stopped: ${why}`));
 }
