@@ -1,6 +1,8 @@
 import { clearTimeout, setTimeout } from 'node:timers';
 import type { QuorateClient } from '../../src/client/client.ts';
+import { flawOfResult } from '../../src/contract/json-schema/schema-check.ts';
 import { namePattern } from '../../src/core/ids.ts';
+import { type ResultChecker, verdictOf } from '../../src/node/work/result-gate.ts';
 import { ClientNetwork } from '../clients/client-network.ts';
 import { urlOf } from '../clients/people.ts';
 import type { Invariant } from '../invariants/invariant.ts';
@@ -23,6 +25,8 @@ import { type TaskFile, TaskFileError } from './task-file.ts';
 import type { Duration, SimulatedTest, Simulation } from './types.ts';
 import { Unawaited } from './unawaited.ts';
 import { WallClocks } from './wall-clocks.ts';
+
+const checkResult: ResultChecker = ({ schema, result }, done) => done(verdictOf(flawOfResult(schema, result)));
 
 export interface TrialOptions extends Pick<Settings, 'nodes' | 'faults' | 'limitMs' | 'from'> {
   readonly seed: number;
@@ -90,7 +94,7 @@ export class Trial {
     this.#script = readScript(faults === 'random' ? [] : faults, nodes);
     const { story } = this;
     const onMark = (mark: Mark): void => this.#onMark(mark);
-    const world = new World({ seed, plan: this.#script.plan, invariants: [story, ...invariants], onMark, hasUserClients: true });
+    const world = new World({ seed, plan: this.#script.plan, invariants: [story, ...invariants], onMark, hasUserClients: true, checkResult });
     const { queue } = world;
     const apiOf = nodeApisOf(world, (error) => this.#fail({ blame: 'quorate', error }));
     this.world = world;

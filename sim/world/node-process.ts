@@ -54,6 +54,7 @@ export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBy
   readonly hasGates: boolean;
   readonly machine?: string | undefined;
   readonly cell: Plan['cell'];
+  readonly checkResult?: AssemblyPorts['checkResult'] | undefined;
 }
 
 /** The members with which a world begins. */
@@ -259,6 +260,7 @@ export class NodeProcess {
         voteKeys: settings.hasVotes ? this.#voteKeys : undefined,
         metrics: { text: () => Promise.resolve(''), onRequest() {}, onToolCall() {} },
         traced: (task) => task,
+        checkResult: settings.checkResult ?? ((_, done) => done(undefined)),
         onFatal: (error) => {
           this.isOutdated = parts.release < newestVersion && error.message.includes('start this node with that release');
           if (!this.isOutdated) parts.onFatal(error);

@@ -1,6 +1,7 @@
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
+import type { ResultChecker } from '../../src/node/work/result-gate.ts';
 import type { Guard } from '../../src/replica/guarded/guard.ts';
 import type { Liar } from '../attacks/liar.ts';
 import { StepsHold } from '../invariants/steps/all.ts';
@@ -69,6 +70,8 @@ export interface WorldOptions extends Listeners {
   readonly canary?: boolean | undefined;
   /** True if the clients are a user's. They may repeat values, fall silent without a fault, and set all clocks. */
   readonly hasUserClients?: boolean;
+  /** Checks results against their schemas. Without it all pass, because the validator can't run in a browser. */
+  readonly checkResult?: ResultChecker;
 }
 
 /** A cluster of machines over a virtual clock and network, with its clients and faults. The seed decides all events. */
@@ -223,7 +226,7 @@ export class World implements MachineWorld {
   }
 
   #makeMachines(ids: readonly NodeId[]): readonly Machine[] {
-    const { plan, seed, earlier } = this.#options;
+    const { plan, seed, earlier, hasUserClients, checkResult } = this.#options;
     const crashRandom = this.#crashRandom;
     return ids.map(
       (id, index) =>
@@ -231,7 +234,7 @@ export class World implements MachineWorld {
           {
             index,
             id,
-            settings: settingsOf(plan, ids, index, this.#options.hasUserClients),
+            settings: { ...settingsOf(plan, ids, index, hasUserClients), checkResult },
             earlier,
             disk: plan.storage === 'level' ? new LevelDisk(id, crashRandom) : new MemoryDisk(crashRandom),
             random: this.stream(streams.nodes + index),

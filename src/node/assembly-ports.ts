@@ -23,6 +23,7 @@ import type { OwnLabels } from './placement/node-placement.ts';
 import type { StatusParts } from './node-status.ts';
 import type { PartitionChecks } from './partition/node-partition.ts';
 import type { NodeService } from './service.ts';
+import type { ResultChecker } from './work/result-gate.ts';
 
 export interface AssemblyOptions extends Start {
   readonly replica: ReplicaOptions & { readonly guard: Guard };
@@ -82,6 +83,7 @@ export interface AssemblyPorts {
   readonly voteKeys: Pick<VotePorts, 'hashes' | 'verify' | 'sign' | 'createKey'> | undefined;
   readonly metrics: Pick<Metrics, 'text' | 'onRequest' | 'onToolCall'>;
   readonly traced: NodeService['traced'];
+  readonly checkResult: ResultChecker;
   /** The node can't continue: its disk failed or is damaged, or an invariant broke. */
   onFatal(error: Error): void;
   /** For the simulator. */

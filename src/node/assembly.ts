@@ -464,7 +464,7 @@ export class Assembly {
   #makeService(): LocalService {
     const { peers, replica, partition } = this;
     const { genesis, name, version } = this.#options;
-    const { disk, metrics, traced, clock, timers } = this.#ports;
+    const { disk, metrics, traced, checkResult, clock, timers } = this.#ports;
     return new LocalService({
       genesis,
       // The cluster's name for the node, because a moved node may have another one in its settings.
@@ -479,6 +479,7 @@ export class Assembly {
       disk,
       metrics,
       traced,
+      checkResult,
       broadcasts: this.#broadcasts,
       values: this.gossip.values,
       history: new HistoryService({ history: this.history, replica, clusterId: genesis.clusterId, nameOf: (node) => peers.nameOf(node) }),

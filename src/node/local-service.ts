@@ -72,6 +72,7 @@ import { writeSnapshotFile } from './disk/snapshot-file.ts';
 import { chunksAfter, readChunk, withoutSecrets } from './disk/snapshot-reading.ts';
 import { Crowd, minGatheredMs } from './work/crowd.ts';
 import { OutputKeeper } from './work/output-keeper.ts';
+import { type ResultChecker, ResultGate } from './work/result-gate.ts';
 import { TaskOutputs } from './work/task-outputs.ts';
 import { upgradeStatus } from './upgrade/upgrade-status.ts';
 import { UpgradeSteps } from './upgrade/upgrade-steps.ts';
@@ -102,6 +103,7 @@ interface ServiceParts extends StatusParts {
   readonly broadcasts: Pick<Broadcasts, 'broadcast' | 'take' | 'listen' | 'call'>;
   readonly values: Pick<PublishedValues, 'of' | 'publish'>;
   readonly history: HistoryService;
+  readonly checkResult: ResultChecker;
   /** Sends a frame to a peer. */
   readonly send: (to: NodeId, frame: Uint8Array) => void;
   readonly clock: Clock;
@@ -124,6 +126,7 @@ export class LocalService implements NodeService {
   readonly #replica: Replica;
   readonly #outputKeeper: OutputKeeper;
   readonly #crowd: Crowd;
+  readonly #results: ResultGate;
   readonly #waits: Waits;
   readonly #roomWaits: RoomWaits;
   readonly #deletions: Deletions;
@@ -146,6 +149,11 @@ export class LocalService implements NodeService {
     this.queueStats = new QueueStats(() => this.state(), parts.clock.unixMs());
     events.subscribe((batch) => this.queueStats.onEvents(batch));
     const { send, clock, timers } = parts;
+    this.#results = new ResultGate({
+      state: () => this.#replica.state,
+      catchUp: (done) => this.#replica.requests.read('linearizable', undefined, done),
+      check: parts.checkResult,
+    });
     this.#crowd = new Crowd(clock, timers);
     const own = (this.#outputKeeper = this.#makeOutputKeeper());
     this.outputs = new TaskOutputs({ clusterTag: clusterTag(parts.clusterId), own, heard: () => this.#heard(), send, clock, timers });
@@ -316,13 +324,20 @@ export class LocalService implements NodeService {
     const known = version < versionWith.tokens ? undefined : by;
     const submit = (done: (answer: Answer<CommandResult>) => void): void =>
       this.#replica.requests.submit(command, idempotencyKey, timeoutMs, (answer) => done(withRetryAfter(answer, this)), known);
-    return settle((done) => submit(this.steps.vitals.write(done, true)), signal, true);
+    const submitIfFit = (done: (answer: Answer<CommandResult>) => void): void =>
+      this.#results.admit(command, (misfit) =>
+        misfit === undefined ? submit(this.steps.vitals.write(done, true)) : done({ ok: false, failure: misfit }),
+      );
+    return settle(submitIfFit, signal, true);
   }
 
   submitEncoded(command: SessionCommand, bytes: Uint8Array, done: (answer: Answer<CommandResult>) => void): void {
     const refused = this.#refusalOf(command.command);
-    if (refused === undefined) this.#replica.requests.submitEncoded(command, bytes, this.steps.vitals.write(done, false));
-    else done({ ok: false, failure: refused });
+    if (refused !== undefined) return done({ ok: false, failure: refused });
+    return this.#results.admit(command.command, (misfit) => {
+      if (misfit === undefined) this.#replica.requests.submitEncoded(command, bytes, this.steps.vitals.write(done, false));
+      else done({ ok: false, failure: misfit });
+    });
   }
 
   /** Why this node rejects a command that the log would take. */

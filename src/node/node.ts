@@ -37,6 +37,7 @@ import { regionOf } from '../placement/layout.ts';
 import { openSealKey, ShareHolder } from './votes/share-holder.ts';
 import { loadState } from './disk/snapshot-reading.ts';
 import { Telemetry } from './telemetry/telemetry.ts';
+import { SchemaThread } from './work/schema-thread.ts';
 import { version } from '../core/version.ts';
 import { withUsableHeartbeat } from './legacy.ts';
 
@@ -138,6 +139,7 @@ export class Node {
   readonly #reached: ReachedFile;
   readonly #telemetry: Telemetry;
   readonly #notifier: Notifier;
+  readonly #schemas = new SchemaThread();
   #transport: PeerTransport | undefined;
 
   private constructor(origin: NodeOrigin, metrics: Metrics) {
@@ -184,6 +186,7 @@ export class Node {
         voteKeys: { hashes: nodeHashes, verify: verifySignature, sign: signingKey(seed).sign, createKey: createAgreementKey },
         metrics,
         traced: (task) => this.#telemetry.traced(task),
+        checkResult: this.#schemas.check,
         onFatal: (error) => config.onFatal(error),
       },
       { stored: opened.state, state: origin.state, votes: opened.votes },
@@ -261,6 +264,7 @@ export class Node {
     this.#disk.stop();
     this.#shares.stop();
     const farewell = this.#telemetry.stop();
+    this.#schemas.stop();
     await this.#notifier.stop();
     await this.#assembly.stop();
     await this.#transport?.stop();

@@ -6,7 +6,7 @@ set -e
 rm -rf dist/bundle dist/metafiles
 esbuild daemon/main.ts daemon/launch.ts daemon/bench/gossip-hosts.ts daemon/bench/idle-agents.ts \
   daemon/bench/queue-worker.ts daemon/node/faults/reviver.ts src/executor/process/reaper.ts \
-  src/executor/process/deadline-keeper.ts \
+  src/executor/process/deadline-keeper.ts src/node/work/schema-checker.ts \
   --bundle --splitting --format=esm --platform=node --target=node26 \
   --external:level --external:msgpackr \
   --minify-syntax --minify-whitespace --line-limit=200 \

@@ -1,11 +1,11 @@
 import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
+import type * as Validator from '../../contract/json-schema/schema-check.ts';
 import { plainTextOf } from '../../contract/prompt.ts';
 import { parseJson } from '../../core/parse-json.ts';
 import type { Driver, Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
-import type * as Validator from './schema-check.ts';
 
 const maxCorrections = 2;
 
@@ -34,15 +34,20 @@ export async function checkedAnswer(driver: Driver, execution: Execution, worksp
 }
 
 /** Other commands start without the validator. A worker loads it at its start, because an upgrade replaces its file. */
-export const loadValidator = (): Promise<typeof Validator> => import('./schema-check.ts');
+export const loadValidator = (): Promise<typeof Validator> => import('../../contract/json-schema/schema-check.ts');
 
-/** @throws FatalTaskError if the schema is not valid. */
+/** @throws FatalTaskError if the schema is not valid. So does the check if it takes too long. */
 export async function loadCheck(schema: Readonly<Record<string, unknown>>): Promise<Validator.SchemaCheck> {
   const { checkFor } = await loadValidator();
+  const check = fatalIfThrown('the schema is no valid JSON Schema: ', () => checkFor(schema));
+  return (answer) => fatalIfThrown('', () => check(answer));
+}
+
+function fatalIfThrown<Value>(context: string, work: () => Value): Value {
   try {
-    return checkFor(schema);
+    return work();
   } catch (error) {
-    throw new FatalTaskError(`the schema is no valid JSON Schema: ${messageOf(error)}`);
+    throw new FatalTaskError(context + messageOf(error));
   }
 }
 

@@ -3,6 +3,7 @@ import { agentAnswer } from '../../contract/answers/agents.ts';
 import { taskAnswer } from '../../contract/answers/tasks.ts';
 import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { parseJson } from '../../core/parse-json.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { pickTraceHeaders } from '../../core/trace-headers.ts';
 import { type Asker, hasCode, rest, segment, unless } from '../cluster.ts';
@@ -190,7 +191,8 @@ export const finishTool = mcpTool({
     };
     if (outcome === 'wait') return beginWait(input, fence, call).catch(explained);
     const { blocks = [] } = (outcome === 'done' ? await recordOfWork(ask, work).catch(unless('forbidden')) : undefined) ?? {};
-    const { state } = await endAttempt(input, fence, agent, ask).catch(explained);
+    const { state, misfit }: AttemptEnd = await endAttempt(input, fence, agent, ask).catch(explained);
+    if (misfit !== undefined) throw new QuorateError(failure('invalid_argument', `work ${work} is now ${state}, because ${misfit}`));
     const unblocked = [];
     for (const next of blocks.slice(0, maxSuccessors))
       if (((await recordOfWork(ask, next).catch(unless('unknown_task')))?.state ?? 'blocked') !== 'blocked') unblocked.push(next);
@@ -201,10 +203,35 @@ export const finishTool = mcpTool({
   },
 });
 
+type AttemptEnd = z.infer<typeof stateSchema> & { readonly misfit?: string };
+
+/** A result that doesn't fit the schema of its work ends that work as dead, as it does for every other worker. */
+async function complete(path: string, report: { readonly fence: number }, result: unknown, ask: Asker): Promise<AttemptEnd> {
+  try {
+    return await ask.send(stateSchema, 'POST', `${path}/complete`, { ...report, result });
+  } catch (error) {
+    if (!(error instanceof QuorateError) || error.failure.data?.['in'] !== 'schema') throw error;
+    // Models often give JSON as text.
+    const meant = typeof result === 'string' ? exactJsonIn(result) : undefined;
+    if (meant !== undefined) return await complete(path, report, meant, ask);
+    const misfit = error.failure.detail;
+    const failed = { ...report, error: `the result was rejected: ${misfit}`.slice(0, 4096).toWellFormed(), retryable: false };
+    return { ...(await ask.write(stateSchema, 'POST', `${path}/fail`, failed, `mcp misfit ${path} ${report.fence}`)), misfit };
+  }
+}
+
+function exactJsonIn(text: string): unknown {
+  try {
+    return parseJson(text);
+  } catch {
+    return undefined;
+  }
+}
+
 async function endAttempt(input: z.infer<typeof finishInput>, fence: number, { name, held }: AgentStanding, ask: Asker) {
   const { work, outcome, result, reason, to } = input;
   const [path, key, report] = [workPath(work), `mcp ${outcome} ${work} ${fence}`, { fence, usage: input.usage }];
-  if (outcome === 'done') return ask.send(stateSchema, 'POST', `${path}/complete`, { ...report, result });
+  if (outcome === 'done') return complete(path, report, result, ask);
   if (outcome === 'failed') return ask.write(stateSchema, 'POST', `${path}/fail`, { ...report, error: reason ?? 'failed' }, key);
   const target = to === undefined ? undefined : await targetOf(to, ask);
   // A repeat gets the first answer, even if the heir has left since.

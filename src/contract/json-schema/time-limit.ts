@@ -12,13 +12,13 @@ export function withinTime<Value>(limitMs: number, work: () => Value): { readonl
   let outcome: { readonly value: Value } | undefined;
   scope.work = () => void (outcome = { value: work() });
   for (let timeout = 2 * limitMs; ; timeout *= 2) {
-    const before = process.cpuUsage();
+    const before = process.threadCpuUsage();
     try {
       call.runInContext(scope, { timeout });
       return outcome;
     } catch (error) {
       if (Reflect.get(Object(error), 'code') !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
-      const { user, system } = process.cpuUsage(before);
+      const { user, system } = process.threadCpuUsage(before);
       if (user + system >= 1000 * limitMs) return undefined;
     }
   }

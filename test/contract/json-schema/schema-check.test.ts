@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { FatalTaskError } from '../../../src/client/index.ts';
-import { checkFor } from '../../../src/executor/answers/schema-check.ts';
+import { checkFor } from '../../../src/contract/json-schema/schema-check.ts';
 
 const sentence = 'The firm borrows little and lends nothing to anyone at all.';
 

@@ -1,7 +1,6 @@
 import { Ajv, type ErrorObject, type Options } from 'ajv';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
-import { FatalTaskError } from '../../client/index.ts';
 import { BoundedMap } from '../../core/bounded-map.ts';
 import { linearPattern } from './linear-pattern.ts';
 import { withinTime } from './time-limit.ts';
@@ -9,12 +8,12 @@ import { withinTime } from './time-limit.ts';
 /**
  * Returns what is wrong with a value, in words from which a model can correct it.
  *
- * @throws FatalTaskError if the check takes too long.
+ * @throws RangeError if the check takes too long.
  */
 export type SchemaCheck = (value: unknown) => string | undefined;
 
 const maxNamedFlaws = 8;
-/** Processor time for one check, during which the worker does nothing else. */
+/** Processor time for one check, during which its thread does nothing else. */
 const maxCheckMs = 250;
 /** By the schema's text. Compiling takes tens of milliseconds, and all rows of a batch have one schema. */
 const checks = new BoundedMap<string, SchemaCheck>(64);
@@ -29,6 +28,16 @@ export function checkFor(schema: Readonly<Record<string, unknown>>): SchemaCheck
   return check;
 }
 
+/** Why a task with this schema can't succeed with this result. Both are JSON texts. */
+export function flawOfResult(schema: string, result: string): string | undefined {
+  try {
+    const flaw = (checks.get(schema) ?? checkFor(JSON.parse(schema)))(JSON.parse(result));
+    return flaw && `the answer doesn't fit the task's schema: ${flaw}`;
+  } catch (error) {
+    return `the answer can't be checked against the task's schema: ${error instanceof Error ? error.message : String(error)}`;
+  }
+}
+
 /** Ajv's own keyword `$async` is dropped, because the check would return a promise, which passes for true. */
 function compiled({ $schema: draft, $async: _async, ...schema }: Readonly<Record<string, unknown>>): SchemaCheck {
   const ajv = typeof draft === 'string' && draft.includes('draft-0') ? new Ajv(options) : new Ajv2020(options);
@@ -37,7 +46,7 @@ function compiled({ $schema: draft, $async: _async, ...schema }: Readonly<Record
   return (answer) => {
     const isValid = withinTime(maxCheckMs, () => validate(answer));
     if (isValid === undefined)
-      throw new FatalTaskError(
+      throw new RangeError(
         `the check of the answer takes over ${maxCheckMs} ms; simplify the schema, such as a pattern with a lookahead or a back reference`,
       );
     return isValid.value ? undefined : (validate.errors ?? []).slice(0, maxNamedFlaws).map(flawText).join('; ');
