@@ -94,7 +94,14 @@ export class Trial {
     this.#script = readScript(faults === 'random' ? [] : faults, nodes);
     const { story } = this;
     const onMark = (mark: Mark): void => this.#onMark(mark);
-    const world = new World({ seed, plan: this.#script.plan, invariants: [story, ...invariants], onMark, hasUserClients: true, checkResult });
+    const world = new World({
+      seed,
+      plan: this.#script.plan,
+      invariants: [story, ...invariants],
+      onMark,
+      hasUserClients: true,
+      checkResult,
+    });
     const { queue } = world;
     const apiOf = nodeApisOf(world, (error) => this.#fail({ blame: 'quorate', error }));
     this.world = world;

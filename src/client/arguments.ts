@@ -177,9 +177,7 @@ export function checkChange(change: KeyChange): void {
 export function checkFields(what: string, given: object, known: readonly string[]): void {
   if (typeof given !== 'object' || given === null)
     throw new QuorateError(failure('invalid_argument', `the ${what} needs an object with fields; known are ${known.join(', ')}`));
-  const unknown = Object.keys(given).find(
-    (field) => !known.includes(field) && Reflect.get(given, field) !== undefined,
-  );
+  const unknown = Object.keys(given).find((field) => !known.includes(field) && Reflect.get(given, field) !== undefined);
   if (unknown === undefined) return;
   throw new QuorateError(failure('invalid_argument', `unknown field ${unknown} of the ${what}; known are ${known.join(', ')}`));
 }

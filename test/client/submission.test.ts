@@ -76,7 +76,7 @@ describe("client: a submission's digest", () => {
 
   it('covers only what is sent, because a node may check it', () => {
     const backoff = { baseMs: 1, factor: 3, maxMs: 9 };
-    const untyped = { type: 't', swarm: null, deadlineMs: null, backoff: { ...backoff, jitter: true } } as unknown as TaskSubmission;
+    const untyped = { type: 't', swarm: null, deadlineMs: null, backoff } as unknown as TaskSubmission;
 
     expect(submission(untyped, 'one')).to.deep.equal(submission({ type: 't', backoff }, 'one'));
   });
@@ -132,7 +132,7 @@ describe('client: fields that untyped programs misspell', () => {
   it('a payload that has no JSON is refused, and not replaced by null', async () => {
     const payload = (): void => {};
 
-    expect(await refusalOf(client.tasks.submit({ type: 't', payload }))).to.include('the payload is not JSON: TypeError: it is a function');
+    expect(await refusalOf(client.tasks.submit({ type: 't', payload }))).to.include('the payload is not JSON: it is a function');
   });
 
   it('conditions of writes are refused, and not dropped: the write would take a lock from its holder', async () => {

@@ -85,7 +85,12 @@ function keyWatch(via: Requester): KeyWatch {
     if (prefix === true) return watchPrefix(via, key, options);
     // The command `kv watch` takes a name that ends with a slash for a prefix.
     if (prefix === undefined ? typeof key === 'string' && key.endsWith('/') : prefix !== false)
-      throw new QuorateError(failure('invalid_argument', `pass { prefix: true } to watch all keys that begin with ${JSON.stringify(key)}, or { prefix: false } for that key alone`));
+      throw new QuorateError(
+        failure(
+          'invalid_argument',
+          `pass { prefix: true } to watch all keys that begin with ${JSON.stringify(key)}, or { prefix: false } for that key alone`,
+        ),
+      );
     return watchKey<KeyRecord>(via, key, () => `/v1/kv/${encodeURIComponent(key)}`, options);
   }
   return watch;

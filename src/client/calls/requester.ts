@@ -104,7 +104,8 @@ export class Requester {
 
   list<T>(path: string, options: ReadOptions, query: HttpQuery = {}): AsyncGenerator<T> {
     for (const name of ['limit', 'cursor'])
-      if (query[name] !== undefined) throw new QuorateError(failure('invalid_argument', `a list has no ${name}, and yields all items; leave the loop early`));
+      if (query[name] !== undefined)
+        throw new QuorateError(failure('invalid_argument', `a list has no ${name}, and yields all items; leave the loop early`));
     return itemsOf((page) => this.get(path, options, { ...query, ...page }));
   }
 

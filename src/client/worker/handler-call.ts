@@ -240,9 +240,7 @@ class HandlerContext implements TaskContext {
     this.attach = (name, content) => call.attach(name, content);
     this.step = (name, run, options) => excused(call.steps.step(name, run, options));
     this.save = (value, options) =>
-      excused(
-        call.steps.save(value, checked('save', options, { stay: true })?.stay === true).then((saved) => void (this.saved = saved)),
-      );
+      excused(call.steps.save(value, checked('save', options, { stay: true })?.stay === true).then((saved) => void (this.saved = saved)));
     this.sleep = (name, time) => excused(call.steps.sleep(name, time));
     this.waitFor = (name, signals, options) =>
       excused(call.steps.waitFor(name, signals, checked('waitFor', options, { timeout: true })?.timeout));

@@ -42,7 +42,7 @@ describe('client: an attempt', () => {
     ['received', ['vacate', 'report untouched']],
     ['waiting', ['vacate', 'report untouched']],
     ['starting', ['vacate', 'report untouched']],
-    ['running', ['abort-handler']],
+    ['running', ['abort-handler', 'warn']],
     ['reporting', []],
   ] as const)
     it(`answers the end of its lease with [${actions.join(', ')}] if it is ${phase}`, () => {

@@ -94,7 +94,8 @@ describe('client: a worker with a run of tasks', () => {
 
     await work(async ({ id }) => ((last = id), result), 1);
 
-    expect([results(), calls]).to.deep.equal([['"a"', '"b"', '"c"'], 3]);
+    // One call checks a result, and one writes it.
+    expect([results(), calls]).to.deep.equal([['"a"', '"b"', '"c"'], 2 * 3]);
   });
 
   it('sends the result that a wrapper of complete passes on', async () => {

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import { FatalTaskError } from '../../../src/client/index.ts';
 import { checkFor } from '../../../src/contract/json-schema/schema-check.ts';
 
 const sentence = 'The firm borrows little and lends nothing to anyone at all.';
@@ -18,10 +17,10 @@ describe('answers: the check against a schema', () => {
     expect([check({ aa: 'b', [`${'a'.repeat(80)}.`]: 1 }), check({ aa: 'aa' })]).to.deep.equal([undefined, 'aa must match pattern "^b$"']);
   });
 
-  it('ends the task if a pattern with a lookahead backtracks, and then goes on checking @slow', () => {
+  it('throws if a pattern with a lookahead backtracks, and then goes on checking @slow', () => {
     const check = checkFor({ type: 'string', pattern: String.raw`^(?=T)(\w+\s?)+$` });
 
-    expect(() => check(sentence)).to.throw(FatalTaskError, 'takes over 250 ms');
+    expect(() => check(sentence)).to.throw(RangeError, 'takes over 250 ms');
     expect(check('The firm')).to.equal(undefined);
   });
 });
