@@ -16,7 +16,7 @@ const floors: readonly (readonly string[])[] = [
   ['src/tasks', 'src/placement', 'src/gossip', 'src/storage', 'src/crypto'],
   ['src/state', 'src/voting', 'src/verify'],
   ['src/wire'],
-  ['src/replica', 'src/history', 'src/contract'],
+  ['src/replica', 'src/history', 'src/contract', 'src/json-schema'],
   ['src/node', 'src/client', 'src/mcp'],
   ['src/api', 'src/executor', 'src/table'],
   ['src', 'sim'],
@@ -40,7 +40,7 @@ const narrow: Readonly<Record<string, readonly string[]>> = {
   'src/verify': ['src/byzantine', 'src/crypto'],
   'src/client': ['src/byzantine', 'src/contract', 'src/core', 'src/crypto', 'src/state', 'src/tasks', 'src/verify', 'src/wire'],
   'src/mcp': ['src/contract', 'src/core'],
-  'src/executor': ['src/client', 'src/contract', 'src/core', 'src/network', 'src/state'],
+  'src/executor': ['src/client', 'src/contract', 'src/core', 'src/json-schema', 'src/network', 'src/state'],
   'src/table': ['src/client', 'src/contract', 'src/core', 'src/state'],
   daemon: [
     'src',
@@ -117,6 +117,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   'node:zlib': ['src/storage', 'src/wire', 'daemon'],
   'node:': [
     'src/legacy.ts',
+    'src/json-schema',
     'src/mcp',
     'src/storage',
     'src/transport',

@@ -1,8 +1,8 @@
 import { clearTimeout, setTimeout } from 'node:timers';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { flawOfResult } from '../../src/contract/json-schema/schema-check.ts';
+import { flawOfResult } from '../../src/json-schema/schema-check.ts';
 import { namePattern } from '../../src/core/ids.ts';
-import { type ResultChecker, verdictOf } from '../../src/node/work/result-gate.ts';
+import { type ResultChecker, refusalOfMisfit } from '../../src/node/work/result-gate.ts';
 import { ClientNetwork } from '../clients/client-network.ts';
 import { urlOf } from '../clients/people.ts';
 import type { Invariant } from '../invariants/invariant.ts';
@@ -26,7 +26,7 @@ import type { Duration, SimulatedTest, Simulation } from './types.ts';
 import { Unawaited } from './unawaited.ts';
 import { WallClocks } from './wall-clocks.ts';
 
-const checkResult: ResultChecker = ({ schema, result }, done) => done(verdictOf(flawOfResult(schema, result)));
+const checkResult: ResultChecker = ({ schema, result }, done) => done(refusalOfMisfit(flawOfResult(schema, result)));
 
 export interface TrialOptions extends Pick<Settings, 'nodes' | 'faults' | 'limitMs' | 'from'> {
   readonly seed: number;

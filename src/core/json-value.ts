@@ -74,7 +74,7 @@ const kindOf = (value: object): string => Object.prototype.toString.call(value).
 function hiddenContentOf(value: object): string | undefined {
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype || prototype === null) return undefined;
-  if ('then' in value && typeof value.then === 'function') return 'is a promise; await it';
+  if ('then' in value && typeof value.then === 'function') return 'is a promise; wait for its value first';
   const kind = kindOf(value);
   if (kind === 'Error' || value instanceof Error) return 'is an Error; throw it, or send its message';
   if (kind !== 'Object') return `is of the type ${kind}; send a plain object, an array or a string`;

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
-import type * as Patterns from '../../src/contract/json-schema/linear-pattern.ts';
+import type * as Patterns from '../../src/json-schema/linear-pattern.ts';
 import { expectStated, judged, seed } from './judged.ts';
 
-const { linearPattern } = await judged<typeof Patterns>('src/contract/json-schema/linear-pattern');
+const { linearPattern } = await judged<typeof Patterns>('src/json-schema/linear-pattern');
 
 const symbols =
   String.raw`a z A 0 9 _ - . : / @ # é { } ] , \- \. \_ \: \/ \@ \# \" \' \\ \{ \] \d \D \w \W \s \S \b \n \t \x41 \u00e9`.split(' ');

@@ -1,7 +1,7 @@
 import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
-import type * as Validator from '../../contract/json-schema/schema-check.ts';
+import type * as Validator from '../../json-schema/schema-check.ts';
 import { plainTextOf } from '../../contract/prompt.ts';
 import { parseJson } from '../../core/parse-json.ts';
 import type { Driver, Workspace } from '../drivers/driver.ts';
@@ -34,7 +34,7 @@ export async function checkedAnswer(driver: Driver, execution: Execution, worksp
 }
 
 /** Other commands start without the validator. A worker loads it at its start, because an upgrade replaces its file. */
-export const loadValidator = (): Promise<typeof Validator> => import('../../contract/json-schema/schema-check.ts');
+export const loadValidator = (): Promise<typeof Validator> => import('../../json-schema/schema-check.ts');
 
 /** @throws FatalTaskError if the schema is not valid. So does the check if it takes too long. */
 export async function loadCheck(schema: Readonly<Record<string, unknown>>): Promise<Validator.SchemaCheck> {

@@ -12,10 +12,10 @@ export interface ResultToCheck {
 
 export type OnVerdict = (refusal: Failure | undefined) => void;
 
-export const verdictOf = (flaw: string | undefined): Failure | undefined =>
+export const refusalOfMisfit = (flaw: string | undefined): Failure | undefined =>
   flaw === undefined ? undefined : failure('invalid_argument', flaw, { path: 'result', in: 'schema' });
 
-/** Gives the `verdictOf` a result's flaw, or says why there is no check. It may answer before it returns. */
+/** Answers with `refusalOfMisfit`, or says why there is no check. It may answer before it returns. */
 export type ResultChecker = (question: ResultToCheck, done: OnVerdict) => void;
 
 interface GateParts {

@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads';
 import { failure } from '../../core/errors.ts';
-import { type OnVerdict, type ResultChecker, type ResultToCheck, verdictOf } from './result-gate.ts';
+import { type OnVerdict, type ResultChecker, type ResultToCheck, refusalOfMisfit } from './result-gate.ts';
 
 /** Limit of the text that waits for its check. */
 const maxWaitingLength = 32 * 1024 * 1024;
@@ -60,6 +60,6 @@ export class SchemaThread {
     const oldest = this.#waiting.shift();
     this.#waitingLength -= oldest?.length ?? 0;
     if (this.#waiting.length === 0) this.#idle = setTimeout(() => this.stop(), idleMs).unref();
-    oldest?.done(verdictOf(flaw));
+    oldest?.done(refusalOfMisfit(flaw));
   }
 }

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect } from 'chai';
 import { schemaOfFields } from '../../../src/contract/answer-fields.ts';
 import { checkTemplate, renderTemplate } from '../../../src/contract/template.ts';
-import { checkFor } from '../../../src/contract/json-schema/schema-check.ts';
+import { checkFor } from '../../../src/json-schema/schema-check.ts';
 import { promptOf } from '../../../src/executor/drivers/prompt.ts';
 
 const renderings: readonly (readonly [string, unknown, string])[] = [

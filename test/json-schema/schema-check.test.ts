@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { checkFor } from '../../../src/contract/json-schema/schema-check.ts';
+import { checkFor } from '../../src/json-schema/schema-check.ts';
 
 const sentence = 'The firm borrows little and lends nothing to anyone at all.';
 

@@ -1,7 +1,7 @@
 import { Ajv, type ErrorObject, type Options } from 'ajv';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
-import { BoundedMap } from '../../core/bounded-map.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import { linearPattern } from './linear-pattern.ts';
 import { withinTime } from './time-limit.ts';
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { linearPattern } from '../../../src/contract/json-schema/linear-pattern.ts';
+import { linearPattern } from '../../src/json-schema/linear-pattern.ts';
 
 const characters = Array.from('aZ7_.-[]\\:/é😀 \t\n\v\r\0\u00A0\u0085\u1680\u200A\u200B\u2028\u202F\u3000\uFEFF');
 const texts = ['', ...characters, ...characters.flatMap((first) => [`${first}a`, `a${first}`, first + first])];
