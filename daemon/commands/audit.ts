@@ -34,6 +34,7 @@ const headSchema = z.object({ node: z.string().transform(nodeId), index: whole, 
 export const firstLine = z.object({ clusterId: z.string(), after: z.object({ index: whole, chain: hash }) });
 const sessionsSchema = z.array(z.object({ id: z.int(), by: z.string() })).default([]);
 const partSchema = firstLine.extend({
+  erased: z.boolean().default(false),
   entries: z.array(entrySchema),
   heads: z.array(headSchema),
   sessions: sessionsSchema,
@@ -41,7 +42,13 @@ const partSchema = firstLine.extend({
 });
 /** The same as text, for a file. */
 const indexed = z.looseObject({ index: whole });
-const rawSchema = z.object({ clusterId: z.string(), after: indexed, entries: z.array(indexed), heads: z.array(indexed) });
+const rawSchema = z.object({
+  clusterId: z.string(),
+  after: indexed,
+  erased: z.boolean().default(false),
+  entries: z.array(indexed),
+  heads: z.array(indexed),
+});
 
 const laterLine = z.union([entrySchema.strict(), headSchema.strict()]);
 
@@ -67,11 +74,11 @@ export function addAuditCommands(program: Command, context: Context): void {
     .action(async (flags: { readonly from?: number; readonly follow?: boolean; readonly all?: boolean }, command: Command) => {
       const { http, printer } = openSession(command, context);
       const withTokens = await tokenNamer();
-      let isFirst = flags.from === undefined;
+      let printed = flags.from ?? 0;
       for await (const answer of partsOf(http, flags.from ?? 0, flags.follow === true, context.interrupt)) {
         const part = partSchema.parse(answer);
-        if (isFirst && part.after.index > 0) printer.note(`the node no longer has the entries up to ${part.after.index}`);
-        isFirst = false;
+        if (part.after.index > printed) printer.note(missingText(part.after.index, part.erased));
+        printed = Math.max(printed, part.entries.at(-1)?.index ?? part.after.index);
         for (const deed of withTokens(part))
           if (flags.all === true || deed.by !== 'leader' || deed.what === 'configuration') printer.event(deed, () => deedText(deed));
       }
@@ -86,6 +93,7 @@ export function addAuditCommands(program: Command, context: Context): void {
       const { http, printer } = openSession(command, context);
       const written = await exportTo(path, partsOf(http, flags.from ?? 0, false, context.interrupt));
       printer.value(written, () => `wrote entries ${written.from + 1} to ${written.to} to ${path}; check it with \`quorate audit verify\``);
+      if (written.erased) printer.note(missingText(written.from, true));
     });
   audit
     .command('verify')
@@ -101,6 +109,11 @@ export function addAuditCommands(program: Command, context: Context): void {
     });
 }
 
+const missingText = (index: number, isErased: boolean): string =>
+  isErased
+    ? `the entries up to ${index} are left out, because they may hold erased tasks`
+    : `the node no longer has the entries up to ${index}`;
+
 /**
  * The log as the node answers it, in parts. Ends at its end, unless it `follows`.
  *
@@ -111,8 +124,12 @@ async function* partsOf(http: Http, from: number, follows: boolean, interrupt: A
     const init = { query: { after } };
     const answer = await (isPatient ? http.awaited('/v1/audit', init) : http.request('GET', '/v1/audit', init));
     const part = partSchema.parse(answer);
-    if (part.after.index > after && after > 0)
-      throw new CliError(exitCodes.error, `the node has the log only after entry ${part.after.index}`, 'leave out --from');
+    if (part.after.index > after && after > 0 && !(part.erased && isPatient))
+      throw new CliError(
+        exitCodes.error,
+        part.erased ? missingText(part.after.index, true) : `the node has the log only after entry ${part.after.index}`,
+        'leave out --from',
+      );
     yield answer;
     // A node that lags behind, or has just started, names an earlier end than the one that was printed.
     after = part.entries.at(-1)?.index ?? (isPatient ? Math.max(after, part.after.index) : part.after.index);
@@ -148,15 +165,20 @@ function deedText({ index, at = '-', by, what, about }: Deed): string {
  * Writes the answers as lines: where the log begins, then each entry and each signature as the node gave it. Leaves no
  * file if that fails, because a part of the log is valid too.
  */
-async function exportTo(path: string, parts: AsyncIterable<unknown>): Promise<{ readonly from: number; readonly to: number }> {
+async function exportTo(
+  path: string,
+  parts: AsyncIterable<unknown>,
+): Promise<{ readonly from: number; readonly to: number; readonly erased: boolean }> {
   const file = await open(path, 'wx', 0o600).catch((error: unknown) => {
     throw codeOf(error) === 'EEXIST' ? alreadyExists(path) : error;
   });
   try {
     let from: number | undefined;
     let to = 0;
+    let isErased = false;
     for await (const answer of parts) {
-      const { clusterId, after, entries, heads } = rawSchema.parse(answer);
+      const { clusterId, after, erased, entries, heads } = rawSchema.parse(answer);
+      isErased ||= erased;
       const lines = [...(from === undefined ? [{ clusterId, after }] : []), ...entries, ...heads];
       from ??= after.index;
       to = entries.at(-1)?.index ?? to;
@@ -164,7 +186,7 @@ async function exportTo(path: string, parts: AsyncIterable<unknown>): Promise<{ 
     }
     if (to === 0) throw new CliError(exitCodes.error, `the log has no entry after ${from ?? 0}`);
     await file.sync();
-    return { from: from ?? 0, to };
+    return { from: from ?? 0, to, erased: isErased };
   } catch (error) {
     await rm(path);
     throw error;

@@ -1,5 +1,5 @@
 import { firstIndex } from '../core/first-index.ts';
-import type { LogIndex, NodeId } from '../core/ids.ts';
+import type { LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import type { HealReport } from '../partition/heal/heal-report.ts';
 import type { Standing } from '../partition/partition-state.ts';
 import type { StateEvent } from '../tasks/events.ts';
@@ -163,6 +163,12 @@ export class EventLog {
     }
     const dropped = this.#events.splice(0, count);
     this.#completeAfter = dropped.at(-1)?.index ?? this.#completeAfter;
+  }
+
+  /** Removes the progress of erased tasks. No other event has a task's own words. */
+  forgetProgress(isErased: (task: TaskId) => boolean): void {
+    this.#events = this.#events.filter((event) => event.kind !== 'task' || !isProgress(event) || !isErased(event.task));
+    this.#size = this.#events.reduce((size, event) => size + sizeOf(event), 0);
   }
 
   /** Tells listeners of a gap after a snapshot has replaced the log and the state. */

@@ -475,6 +475,12 @@ export class Replica {
 
   // Applying.
 
+  /** Removes from memory what could tell of the tasks that the command at `index` has erased. */
+  #onErased(index: LogIndex): void {
+    this.divergence.withhold(index - 1);
+    this.events.forgetProgress((task) => this.state.tasks.get(task) === undefined);
+  }
+
   /** Tells all parts what the log has done to the state. */
   #listener(): ApplierListener {
     return {
@@ -483,7 +489,8 @@ export class Replica {
         this.#context.onCommand?.(index, sent, result, events.slice(from));
         this.#pipeline.onApplied(sent, result);
         this.leadership.onCommand(command);
-        if (command.op === 'PutSecret' && this.state.version < versionWith.sealedSecrets) this.divergence.withhold();
+        if (command.op === 'PutSecret' && this.state.version < versionWith.sealedSecrets) this.divergence.withhold(index);
+        if (index === this.state.history.erasedIndex) this.#onErased(index);
         if (command.op === 'AuditState' && result.ok) this.divergence.audit.begin(this.state);
         const stale = countRejected(result, 'stale_fence');
         if (stale === 0) return;

@@ -18,10 +18,12 @@ export const auditRoutes = (node: NodeService): Route[] => [
     answers: { 200: auditAnswer },
     handle: ({ query }) => {
       const { after, entries, heads } = node.trail(query.after);
+      const isErased = query.after < after.index && query.after < node.state().history.erasedIndex;
       return {
         body: {
           clusterId: node.status().clusterId,
           after: { index: after.index, chain: toHex(after.chain) },
+          erased: isErased || undefined,
           entries: entries.map(({ data, chain, ...entry }) => ({ ...entry, data: base64(data), chain: toHex(chain) })),
           heads: heads.map((head) => ({ ...head, chain: toHex(head.chain), signature: base64(head.signature) })),
           renewals: entries.filter((entry) => isRenewal(entry, node.state())).map(({ index }) => index),

@@ -72,7 +72,8 @@ export class Divergence {
   readonly #peers: PeerLogs;
   readonly #witness = new HeadWitness();
   #kept: KeptEntries;
-  #isWithheld = false;
+  /** Auditors get no command up to this index. */
+  #withheldIndex: LogIndex = 0;
   #odd: Odd = 'peers';
   #own: SignedHead | undefined;
   #sentMs = -Infinity;
@@ -95,15 +96,19 @@ export class Divergence {
 
   /** Adds the next applied entry. */
   add(entry: Entry): void {
+    const before = this.log.head;
     this.log.add(entry);
-    if (this.#isWithheld) this.#kept = new KeptEntries(this.log.head);
+    if (this.#withheldIndex === before.index) this.#kept = new KeptEntries(before);
+    if (this.#withheldIndex > before.index) this.#kept = new KeptEntries(this.log.head);
     else this.#kept.push(merged(entry, { chain: this.log.head.chain }));
-    this.#isWithheld = false;
   }
 
-  /** Lets the log for auditors begin after the entry that is being applied, because that has a secret in clear text. */
-  withhold(): void {
-    this.#isWithheld = true;
+  /**
+   * Lets the log for auditors begin after this index, because a secret or an erased task lies up to there. It is called
+   * while an entry is applied, and `index` is in that entry or right before it.
+   */
+  withhold(index: LogIndex): void {
+    this.#withheldIndex = index;
   }
 
   /** RAFT_DIVERGENCE: this node's log may differ from the cluster's. */
