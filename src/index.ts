@@ -19,13 +19,14 @@ export { joinRequest, type JoinToken, markOfCells, pinOf, readJoinToken } from '
 export { isAnswerTo, type SignedRoster } from './node/members/signed-roster.ts';
 export { foundStore, readStoredLog, type StoppedLog } from './node/disk/new-cluster.ts';
 export { continueHistory, importHistory } from './node/disk/founding-history.ts';
-export { type HistoryOwner, readHistoryFile } from './node/disk/history-file.ts';
+export { type HistoryContents, type HistoryOwner, readHistoryFile, type SavedHistory } from './node/disk/history-file.ts';
 export type { HistoryRecord } from './tasks/history-records.ts';
 export { version } from './core/version.ts';
 export { Node, startNode } from './node/node.ts';
 export type { NodeConfig } from './node/node-config.ts';
 export type { TelemetrySettings } from './node/telemetry/telemetry.ts';
-export { inspectSnapshot, loadSnapshot, readSnapshotHeader, type SnapshotContents, SnapshotFileError } from './node/disk/snapshot-file.ts';
+export { inspectSnapshot, loadSnapshot, readSnapshotHeader, type SnapshotContents } from './node/disk/snapshot-file.ts';
+export { SnapshotFileError } from './node/disk/hashed-pieces.ts';
 export { isAsNew } from './raft/raft-log.ts';
 export { LatestFile, readIfThere, syncPath, writeDurably } from './storage/files.ts';
 export { lockDirectory } from './storage/level-store.ts';

@@ -137,7 +137,7 @@ export class ChaosChecks {
   async states(): Promise<{ readonly index: number; readonly hashes: readonly string[] } | undefined> {
     for (let fetched = 0; fetched < maxFetches; fetched++) {
       const states = await Promise.all(
-        this.#endpoints.map(async (endpoint) => inspectSnapshot(await this.#http([endpoint]).download('/v1/snapshot'))),
+        this.#endpoints.map(async (endpoint) => inspectSnapshot(await this.#http([endpoint]).download('/v1/snapshot?history=false'))),
       );
       const index = states[0]?.header.index ?? 0;
       if (states.every(({ header }) => header.index === index)) return { index, hashes: states.map(({ stateHash }) => stateHash) };

@@ -91,7 +91,7 @@ class SnapshotBench {
     await pauseSeconds(this.#leader);
     const writes = this.#keepWriting();
     const beganMs = performance.now();
-    const body = await this.#http(this.#leader).download('/v1/snapshot');
+    const body = await this.#http(this.#leader).download('/v1/snapshot?history=false');
     await this.#tell('take', this.#leader, performance.now() - beganMs, {});
     const downloadMs = performance.now();
     let bytes = 0;

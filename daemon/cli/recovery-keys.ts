@@ -21,7 +21,7 @@ export const withRecoveryOptions = (command: Command): Command =>
 export const earlierRecoveriesOption = (): Option =>
   new Option(
     '--earlier-recoveries <n>',
-    'promotions and restores since this state was written; fences continue above theirs (default 0)',
+    'recoveries of clusters that were recovered after this state was written; fences continue above theirs (default 0)',
   ).argParser(wholeNumber(0, 7));
 
 /** @throws CliError if the flags are wrong. */

@@ -1,6 +1,6 @@
 import { rm, stat } from 'node:fs/promises';
 import type { Command } from 'commander';
-import type { Genesis, SnapshotContents } from '../../src/index.ts';
+import type { Genesis, HistoryContents, SnapshotContents } from '../../src/index.ts';
 import { isThere } from '../../src/storage/files.ts';
 import { port } from '../cli/arguments.ts';
 import { askedCell } from '../cli/cells.ts';
@@ -9,9 +9,8 @@ import { example } from '../cli/example.ts';
 import { alreadyExists } from '../cli/files.ts';
 import { ApiError } from '../cli/http.ts';
 import { earlierRecoveriesOption, type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
-import { openSession, printerOf } from '../cli/session.ts';
+import { openSession, printerOf, type Session } from '../cli/session.ts';
 import type { RestorePlan } from '../node/new-cluster.ts';
-import type { HistoryContents } from '../node/snapshot-file.ts';
 import { report } from '../dr/reports.ts';
 
 // Imported on demand, because they load a whole node, which other commands don't need.
@@ -26,17 +25,19 @@ export function addSnapshotCommands(program: Command, context: Context): void {
 
   snapshot
     .command('save')
-    .description('save the state of a running cluster to a file')
+    .description('back up a running cluster to a file, with the results, output and files of its tasks')
     .argument('<file>')
-    .option('--history', 'also save the history, with the output, diffs, transcripts and files of tasks, as FILE.history')
-    .addHelpText('after', example('quorate snapshot save state.snap --history --timeout 5m'))
+    .option('--history', 'write the history to a file of its own, FILE.history')
+    .option('--no-history', `leave out the history: ${historyParts}`)
+    .addHelpText('after', example('quorate snapshot save state.snap --timeout 5m'))
     .action(async (file: string, flags: { readonly history?: boolean }, command: Command) => {
       const session = openSession(command, context);
       const { http, printer, settings } = session;
       const { saveSnapshot, saveHistory, historyBeside } = await files();
       // A restore would refuse the history of an earlier snapshot.
       for (const path of [file, historyBeside(file)]) if (await isThere(path)) throw alreadyExists(path);
-      const contents = await saveSnapshot(file, await http.download('/v1/snapshot', settings.givenTimeoutMs).catch(failSave));
+      const body = flags.history === undefined ? http.download('/v1/snapshot', settings.givenTimeoutMs) : downloadState(session);
+      const contents = await saveSnapshot(file, await body.catch(failSave));
       const owner = { ...contents.header, to: contents.historyTo };
       const download = async (): Promise<HistoryContents> =>
         saveHistory(
@@ -48,9 +49,11 @@ export function addSnapshotCommands(program: Command, context: Context): void {
         await rm(file);
         throw error;
       };
-      const description = await describe(file, contents, flags.history === true ? await download().catch(undo) : undefined);
+      // A node of release 1 sends only the state.
+      const isBeside = flags.history ?? (contents.history === undefined && contents.historyTo > 0);
+      const description = await describe(file, contents, isBeside ? await download().catch(undo) : contents.history);
       printer.value(description, () => `saved ${file}\n${textOf(description)}`);
-      if (flags.history !== true) printer.note(`The history is not saved: ${historyParts}. Add --history to save it too`);
+      if (isBeside) printer.note(`The history is in ${historyBeside(file)}. Keep the two files together`);
       const cell = await askedCell(session);
       if (cell !== undefined) printer.note(`This is only cell ${cell.number} of ${cell.of} cells. Save each of the others with --cell`);
       await report(session, { kind: 'copy', index: description.index, stateHash: description.stateHash });
@@ -65,7 +68,9 @@ export function addSnapshotCommands(program: Command, context: Context): void {
       const printer = printerOf(command, context);
       const { inspectFile, inspectHistory, historyBeside } = await files();
       const [contents, beside] = [await inspectFile(file), historyBeside(file)];
-      const history = (await isThere(beside)) ? await inspectHistory(beside, { ...contents.header, to: contents.historyTo }) : undefined;
+      const history =
+        contents.history ??
+        ((await isThere(beside)) ? await inspectHistory(beside, { ...contents.header, to: contents.historyTo }) : undefined);
       const description = await describe(file, contents, history);
       printer.value(description, () => textOf(description));
     });
@@ -93,7 +98,7 @@ function addRestore(snapshot: Command, context: Context): void {
     )
     .option('--no-guard-membership', 'let voters change without a certificate')
     .optionsGroup('What is restored:')
-    .option('--history', 'import FILE.history, and fail without it (default if it is there)')
+    .option('--history', 'fail if the history is neither in the file nor in FILE.history')
     .option('--no-history', 'begin with an empty history')
     .addOption(earlierRecoveriesOption());
   withRecoveryOptions(restore.optionsGroup('Security:')).action(
@@ -128,6 +133,13 @@ function addRestore(snapshot: Command, context: Context): void {
     },
   );
 }
+
+/** Downloads the state without the history. A node of release 1 refuses the query, and sends no history anyway. */
+const downloadState = ({ http, settings: { givenTimeoutMs } }: Session): Promise<AsyncIterable<Uint8Array>> =>
+  http.download('/v1/snapshot?history=false', givenTimeoutMs).catch((error: unknown) => {
+    if (error instanceof ApiError && error.status === 400) return http.download('/v1/snapshot', givenTimeoutMs);
+    throw error;
+  });
 
 /** Replaces the usual advice to read locally, which a snapshot can't. */
 function failSave(error: unknown): never {

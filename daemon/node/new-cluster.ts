@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import {
   foundStore,
   type Genesis,
+  type HistoryContents,
   moveIn,
   moveOut,
   staysInPlace,
@@ -28,14 +29,14 @@ import { supersededFile } from './moved-aside.ts';
 import { readKey } from './node-key.ts';
 import { checkLinks, foreignIn, giveToOwner } from './owner.ts';
 import { rosterFile } from './roster.ts';
-import { historyBeside, type HistoryContents, loadFile, restoreHistory } from './snapshot-file.ts';
+import { historyBeside, loadFile, restoreHistory, restoreOwnHistory } from './snapshot-file.ts';
 
 export type RestorePlan = Pick<NodeSettings, 'name' | 'httpHost' | 'httpPort' | 'peerHost' | 'peerPort'> & {
   readonly file: string;
   readonly dataDir: string;
   /** Whether changes of 4 or more voters need a certificate. Default: yes if the saved cluster had 4 or more. */
   readonly guardMembership?: boolean | undefined;
-  /** Whether to import the history beside the file. Default: if it is there. */
+  /** Whether to import the history, which is in the file or beside it. Default: if it is there. */
   readonly history?: boolean | undefined;
   readonly recovery?: Genesis['recovery'];
   readonly earlierRecoveries?: number | undefined;
@@ -73,11 +74,9 @@ export async function restoreCluster(
       ...clusterOf({ nodeId, name: node.name, ...addresses }, guardMembership ?? configuration.voters.length >= 4),
       ...(recovery && { recovery }),
     };
-    const owner = { ...saved.header, to: saved.state.history.to };
-    const hasHistory = wantsHistory ?? (await isThere(historyBeside(file)));
-    const history = hasHistory ? await restoreHistory(historyBeside(file), owner, { dataDir, clusterId: genesis.clusterId }) : undefined;
-    if (!hasHistory) saved.state.history.beginAt(saved.index);
-    await foundStore({ dataDir, genesis, nodeId }, saved, earlierRecoveries);
+    const history = await historyOf(file, saved, wantsHistory, { dataDir, clusterId: genesis.clusterId });
+    if (history === undefined) saved.state.history.beginAt(saved.index);
+    await foundStore({ dataDir, genesis, nodeId }, { ...saved, history: undefined }, earlierRecoveries);
     await writeDurably(join(dataDir, 'genesis.json'), jsonText(genesis), 0o644);
     const keys = { 'http-host': node.httpHost, 'http-port': node.httpPort, 'peer-host': node.peerHost, 'peer-port': node.peerPort };
     const access: Partial<NodeKeys> = { auth: asksTokens ? 'token' : 'none', ...(hasAuthority && { 'http-tls-authority': authorityFile }) };
@@ -92,6 +91,21 @@ export async function restoreCluster(
 /** A cluster of `dev up` has the founders' token too, but doesn't ask for it. */
 const hadTokens = ({ header: { askedTokens }, state }: Awaited<ReturnType<typeof loadFile>>): boolean =>
   askedTokens === true || [...state.tokens.all()].some(({ id }) => askedTokens === undefined || id !== 'admin');
+
+/** Imports the history of a snapshot file, unless it is unwanted or absent. */
+async function historyOf(
+  file: string,
+  { header, state, history }: Awaited<ReturnType<typeof loadFile>>,
+  isWanted: boolean | undefined,
+  place: Parameters<typeof restoreHistory>[2],
+): Promise<HistoryContents | undefined> {
+  if (isWanted === false) return undefined;
+  if (history !== undefined) return await restoreOwnHistory(file, history, place);
+  const beside = historyBeside(file);
+  return isWanted === true || (await isThere(beside))
+    ? await restoreHistory(beside, { ...header, to: state.history.to }, place)
+    : undefined;
+}
 
 /** Replaces the advice to advertise another address, because a restore has no flags for that. */
 function addressesOf(node: Parameters<typeof advertisedAddresses>[0]): Addresses {

@@ -118,5 +118,5 @@ function doubtOf({ genesis: { clusterId }, end, isListDamaged }: Candidate, answ
 export const promotedAlready = ({ http, newCluster }: { readonly http: string; readonly newCluster: string }): CliError =>
   refusal(
     `the node at ${http} was promoted already, to cluster ${newCluster}`,
-    'join that cluster with an empty directory; only if it is lost too, add --force --earlier-recoveries 1',
+    'join that cluster with an empty directory; only if it is lost too, add --force',
   );

@@ -3,11 +3,13 @@ import { link, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { codeOf } from '../../src/core/errors.ts';
 import {
+  type HistoryContents,
   type HistoryOwner,
   importHistory,
   inspectSnapshot,
   loadSnapshot,
   readHistoryFile,
+  type SavedHistory,
   type SnapshotContents,
   SnapshotFileError,
   syncPath,
@@ -24,10 +26,8 @@ import { alreadyExists } from '../cli/files.ts';
 export const saveSnapshot = (path: string, body: AsyncIterable<Uint8Array>, makeLink = link): Promise<SnapshotContents> =>
   saveChecked('snapshot', path, body, inspectSnapshot, makeLink);
 
-/** The file with the history that belongs to a snapshot file. */
+/** The file with the history of a snapshot file that has only the state. */
 export const historyBeside = (path: string): string => `${path}.history`;
-
-export type HistoryContents = Awaited<ReturnType<typeof readHistoryFile>>;
 
 /** Like `saveSnapshot`. */
 export const saveHistory = (path: string, body: AsyncIterable<Uint8Array>, owner: HistoryOwner): Promise<HistoryContents> =>
@@ -93,6 +93,13 @@ export const inspectHistory = (path: string, owner: HistoryOwner): Promise<Histo
 /** @throws CliError as `inspectHistory` does. */
 export const restoreHistory = (path: string, owner: HistoryOwner, place: Parameters<typeof importHistory>[0]): Promise<HistoryContents> =>
   reading(path, (source) => importHistory(place, source, owner), 'history');
+
+/** Imports the history that follows the state in a snapshot file. @throws CliError if it is damaged. */
+export const restoreOwnHistory = (
+  path: string,
+  { source, owner }: SavedHistory,
+  place: Parameters<typeof importHistory>[0],
+): Promise<HistoryContents> => reading(path, () => importHistory(place, source, owner));
 
 async function reading<T>(path: string, read: Read<T>, what = 'snapshot'): Promise<T> {
   try {

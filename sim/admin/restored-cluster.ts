@@ -2,7 +2,7 @@ import { defined } from '../../src/core/assert.ts';
 import { agentId, type LogIndex, taskId } from '../../src/core/ids.ts';
 import { writeFounding } from '../../src/node/disk/founding-writes.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import { loadSnapshot } from '../../src/node/disk/snapshot-file.ts';
+import { inspectSnapshot, loadSnapshot } from '../../src/node/disk/snapshot-file.ts';
 import type { SessionCommand } from '../../src/state/commands.ts';
 import type { Holding } from '../../src/state/holding.ts';
 import type { CommandResult } from '../../src/state/results.ts';
@@ -67,7 +67,7 @@ export function restoreAndUse(oldWorld: World, saved: Saved, aftermath: Aftermat
   // Most of the others need the log from its first entry on.
   world.observer.keepOnly([new ElectionSafety(), new SameLogSameState()]);
   for (const machine of world.machines) machine.jumpClock(old.ts - startUnixMs);
-  finish(world, 'write its store', () => found(world, saved));
+  finish(world, 'write its store', () => found(world, saved, old.ts));
   world.start();
   const founder = world.machine(0);
   runUntil(world, 'start', () => founder.isUp);
@@ -109,11 +109,13 @@ async function* streamOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
 }
 
 /** Writes the first node's store in small chunks. Then the power fails. */
-async function found(world: World, { pieces }: Saved): Promise<void> {
+async function found(world: World, { pieces }: Saved, unixMs: number): Promise<void> {
   const { id, disk } = world.machine(0);
   const soon = (job: () => void): void => world.queue.after(1, job);
   const { store } = await new Promise<OpenedDisk>((resolve, reject) => disk.open({ later: soon, soon }, resolve, reject));
-  await writeFounding(store, { clusterId: 'simulated', nodeId: id }, await loadSnapshot(streamOf(pieces)), { chunkBytes: 1000 });
+  const { history, historyTo } = await inspectSnapshot(streamOf(pieces));
+  check(history !== undefined || historyTo === 0, () => `lacks the ${historyTo} records of its history`);
+  await writeFounding(store, { clusterId: 'simulated', nodeId: id }, await loadSnapshot(streamOf(pieces)), { unixMs }, 1000);
   disk.crash();
 }
 

@@ -55,7 +55,7 @@ function drillPlainWork(random: Random, steps: number): void {
   // With room for all ended tasks, only their queue's time removes them.
   const maxTerminal = random.below(4) === 0 ? 10_000 : 10;
   drillWork(
-    new StateDriver(random, { maxTasks: maxJudged, maxTerminal, maxPurgedIds: 10, maxOrphans: 3, maxAgents: 8 }),
+    new StateDriver(random, { maxTasks: maxJudged, maxTerminal, maxPurgedIds: 10, maxOrphans: 3, maxAgents: 8, maxUnread: 1 }),
     steps,
     plainShares,
   );

@@ -42,8 +42,9 @@ export const rowsLike = (model: Submission, after: number, count: number, closin
  * Submissions and revivals arrive again much later, as from a second client.
  */
 export function drillRows(random: Random, steps: number): void {
-  const driver = new StateDriver(random, { maxTerminal: 1, maxDead: 1, maxPurgedIds: 1 });
+  const driver = new StateDriver(random, { maxTerminal: 1, maxPurgedIds: 1 });
   const { state } = driver;
+  driver.send({ op: 'PutQueue', queue: 'default', patch: '{"dead":{"keep":1}}', paused: undefined, who: undefined, reason: undefined });
   const checkers = [new RowChecker(table), new RowChecker(list)];
   const failed: Failed = new Map();
   const repeatable: Command[] = [];

@@ -7,6 +7,8 @@ import type { Sums } from './task-cost.ts';
 const amountOf = (sums: Sums, unit: string): number =>
   [...sums].reduce((sum, [name, amount]) => (name.toLowerCase() === unit.toLowerCase() ? sum + amount : sum), 0);
 
+const names = (sums: Sums, unit: string): boolean => [...sums.keys()].some((name) => name.toLowerCase() === unit.toLowerCase());
+
 const kindOf = ({ level, queued }: ModelledTask): string => `${level} ${queued.submission.type}`;
 
 /** The model of a batch and of its budget (docs/decisions/0074-a-budget-for-a-batch.md). */
@@ -25,6 +27,7 @@ export class ModelledBatch {
   /** The cost of the dearest attempt, in the units that the budget had at the end of the last one. */
   #peak: Sums = new Map();
   readonly #pricedKinds = new Set<string>();
+  #hasUnknownCost = false;
 
   constructor(id: string) {
     this.id = id;
@@ -35,10 +38,15 @@ export class ModelledBatch {
   }
 
   get isExhausted(): boolean {
-    return [...this.limits].some(([unit, limit]) => amountOf(this.usage, unit) >= limit);
+    return this.#hasUnknownCost || [...this.limits].some(([unit, limit]) => amountOf(this.usage, unit) >= limit);
   }
 
   setLimits(budget: Readonly<Record<string, number>>): void {
+    if (this.#hasUnknownCost) {
+      this.#peak.clear();
+      this.#pricedKinds.clear();
+    }
+    this.#hasUnknownCost = false;
     for (const [unit, limit] of Object.entries(budget)) {
       for (const old of this.limits.keys()) if (old.toLowerCase() === unit.toLowerCase()) this.limits.delete(old);
       this.limits.set(unit, millionths(limit));
@@ -48,11 +56,15 @@ export class ModelledBatch {
   /** An attempt has succeeded, or has ended with a cost. */
   onPriced(task: ModelledTask): void {
     if (this.limits.size === 0 || task.isQuestion) return;
-    const peaks = [...this.limits.keys()].map(
-      (unit) => [unit, Math.max(this.#peak.get(unit) ?? 0, amountOf(task.cost.ofAttempt, unit))] as const,
-    );
+    const known = [...this.limits.keys()].filter((unit) => this.#peak.has(unit) || names(task.cost.ofAttempt, unit));
+    const peaks = known.map((unit) => [unit, Math.max(this.#peak.get(unit) ?? 0, amountOf(task.cost.ofAttempt, unit))] as const);
     this.#peak = new Map(peaks);
     if (task.level > 0) this.#pricedKinds.add(kindOf(task));
+  }
+
+  /** A row has succeeded by work of its own. */
+  onSucceeded({ cost, isQuestion }: ModelledTask): void {
+    this.#hasUnknownCost ||= !isQuestion && [...this.limits.keys()].some((unit) => !names(cost.total, unit));
   }
 
   /** Why the budget keeps this row or descendant from starting beside the held ones, if it does. */

@@ -330,6 +330,8 @@ export class QueueModel {
     if (isRest(command) && last.state !== 'cancelling') this.rests.onRest(agent.registration, command.rest, event.ts);
     if ((attempt.hasBegun || isAnswer(command)) && !attempt.hasLastReport)
       this.#spend(task.queue, event.ts, (unit, reserve) => reserve - (attempt.used.get(unit) ?? 0));
+    else if (attempt.hasLastReport && (attempt.hasBegun || isAnswer(command)) && this.version >= 10)
+      this.#spend(task.queue, event.ts, (unit, reserve) => (attempt.used.has(unit) ? 0 : reserve));
     const queue = this.queue(task.queue);
     if (event.state === 'succeeded' || event.reason === 'waiting')
       for (const streak of [agent.streak, queue.streak]) Object.assign(streak, noStreak());

@@ -82,6 +82,10 @@ export class StepState {
   readonly accounts = new Map<string, { limit: number; spent: number }>();
   /** The usage of its newest attempt, likewise. */
   readonly used = new Map<string, number>();
+  /** The units that it has reported since its last retry, in lower case. */
+  readonly reported = new Set<string>();
+  /** A descendant has succeeded without a unit of its budget. */
+  hasUnknownCost = false;
 
   constructor(first: TaskEvent, options: TaskOptions, link: ParentLink | undefined) {
     this.id = first.task;
@@ -93,7 +97,8 @@ export class StepState {
   }
 
   get isOverBudget(): boolean {
-    return this.payer !== undefined && [...this.payer.accounts.values()].some(({ limit, spent }) => spent >= limit);
+    const { payer } = this;
+    return payer !== undefined && (payer.hasUnknownCost || [...payer.accounts.values()].some(({ limit, spent }) => spent >= limit));
   }
 
   /** The clean-up tasks that it has saved, and not withdrawn. */
@@ -128,6 +133,7 @@ export class StepState {
   }
 
   setLimits(budget: Readonly<Record<string, number>>): void {
+    this.hasUnknownCost = false;
     for (const [unit, limit] of Object.entries(budget))
       this.accounts.set(unit, { limit: millionths(limit), spent: this.accounts.get(unit)?.spent ?? 0 });
   }
@@ -173,6 +179,13 @@ export class StepModel {
     const stepState = 'task' in command && command.task !== undefined ? this.of(command.task) : undefined;
     if (stepState === undefined) return;
     if ('usage' in command && stepState.isHeldUnder(command.fence)) charge(stepState, command.usage ?? {});
+    if (
+      command.op === 'CompleteTask' &&
+      version >= 10 &&
+      stepState.isHeldUnder(command.fence) &&
+      keptTask(stepState.id)?.requires.includes('person') !== true
+    )
+      checkCost(stepState);
     stepState.hasWritten ||= isWrite(command);
     if (command.op === 'SignalTask') stepState.inbox = [...stepState.inbox, command];
     else if (command.op === 'PutTaskBudget') stepState.setLimits(command.budget);
@@ -202,6 +215,7 @@ export class StepModel {
   /** A row returns as it ended. It learns how its children have ended since, as far as the state has them. */
   #revive(row: StepState | undefined, from: string | undefined, version: number, keptTask: KeptTask): void {
     if (row?.lastEnd === undefined) return;
+    row.hasUnknownCost = false;
     for (const [unit, account] of row.lastEnd.accounts) row.accounts.set(unit, { ...account });
     for (const other of this.#all.values()) if (other.payer === row && other !== row) other.payer = undefined;
     if (row.options.race !== undefined) row.children = row.runners = [];
@@ -218,6 +232,7 @@ export class StepModel {
   #retry(stepState: StepState, from: string | undefined, version: number, keptTask: KeptTask): void {
     const kept = (other: StepState): ReturnType<KeptTask> => (this.of(other.id) === other ? keptTask(other.id) : undefined);
     rewind(stepState, from, version);
+    stepState.reported.clear();
     if (stepState.payer !== undefined && kept(stepState.payer) === undefined) stepState.payer = undefined;
     if (version < 7) return;
     for (const child of stepState.children) {
@@ -350,8 +365,17 @@ function abandonBelow({ last, children }: StepState): void {
 
 const attached = (children: readonly StepState[]): readonly StepState[] => children.filter(({ link }) => link?.isDetached === false);
 
+/** A child that succeeds has reported each unit of its family's budget, or nothing at all after others have paid. */
+function checkCost(child: StepState): void {
+  const { payer, reported } = child;
+  if (payer === undefined || payer === child) return;
+  for (const [unit, { spent }] of payer.accounts)
+    payer.hasUnknownCost ||= !reported.has(unit.toLowerCase()) && (reported.size > 0 || spent === 0);
+}
+
 /** A report has the totals of its attempt. */
-function charge({ payer, used }: StepState, usage: Readonly<Record<string, number>>): void {
+function charge({ payer, used, reported: units }: StepState, usage: Readonly<Record<string, number>>): void {
+  for (const unit of Object.keys(usage)) units.add(unit.toLowerCase());
   for (const [unit, account] of payer?.accounts ?? []) {
     const reported = Object.entries(usage).flatMap(([name, amount]) => (name.toLowerCase() === unit.toLowerCase() ? amount : []));
     const before = used.get(unit) ?? 0;

@@ -192,6 +192,7 @@ export class TaskModel {
     const error = state === 'succeeded' ? undefined : ((state === 'dead' ? task.outcome.error : undefined) ?? reason);
     // The `StepState` of an abandoned child has no dismissal: whether one reaches it depends on what was removed.
     const dismissal = this.#dismissal ?? (reason === 'parent_ended' ? reason : undefined);
+    if (state === 'succeeded' && reason !== 'reused' && task.queued.options.batch !== undefined) this.batchOf(task)?.onSucceeded(task);
     task.outcome.end = { state, results, error, dismissal, cost: new Map(task.cost.total) };
     this.#noteFirstEnd(task);
   }

@@ -226,4 +226,10 @@ export const versionWith = {
 
   /** A change waits for the workers of the repository in which it was submitted. Before, another may adopt it. */
   changesStayInRepository: 10,
+  /** Dead tasks stay for their time, unless their queue limits them. Too many take the room of new tasks. */
+  deadTasksStay: 10,
+  /** A full mailbox takes no message. Before, it drops its oldest one. */
+  fullMailboxesRefuse: 10,
+  /** A success that reports no amount of a budget's unit is not free. */
+  unreportedUnits: 10,
 } as const;

@@ -58,6 +58,7 @@ import type {
   RequestBounds,
   RoomRequest,
   SnapshotDownload,
+  SnapshotOptions,
   StateDelta,
   SubmitOptions,
   TokenBounds,
@@ -68,7 +69,7 @@ import type {
 import type { Replica } from '../replica/replica.ts';
 import type { SignedRoster } from './members/signed-roster.ts';
 import type { ReplyTo } from '../replica/requests/requests.ts';
-import { writeSnapshotFile } from './disk/snapshot-file.ts';
+import { historyEndIn, writeSnapshotFile } from './disk/snapshot-file.ts';
 import { chunksAfter, readChunk, withoutSecrets } from './disk/snapshot-reading.ts';
 import { Crowd, minGatheredMs } from './work/crowd.ts';
 import { OutputKeeper } from './work/output-keeper.ts';
@@ -541,7 +542,7 @@ export class LocalService implements NodeService {
     this.#replica.requests.release(tasks, wasSent);
   }
 
-  async snapshot({ askedTokens, ...options }: Parameters<NodeService['snapshot']>[0] = {}): Promise<SnapshotDownload> {
+  async snapshot({ history = true, askedTokens, ...options }: SnapshotOptions = {}): Promise<SnapshotDownload> {
     const savedAtMs = Math.round(this.#parts.clock.unixMs());
     const { index: point } = await this.readPoint('linearizable', options);
     const meta = await new Promise<SnapshotMeta | undefined>((resolve) => this.#replica.freshSnapshot(point, resolve));
@@ -557,11 +558,19 @@ export class LocalService implements NodeService {
       throw new QuorateError(failure('unavailable', 'this node is replacing its snapshot; try again'), { cause });
     });
     const header = { clusterId: this.#parts.clusterId, nodeId: this.#replica.id, version: this.#parts.version, index, term, configuration };
-    const chunks = withoutSecrets(chunksAfter(this.#replica.snapshots, index, first));
+    const { state } = this.#replica;
+    const writeHistory =
+      history && state.version >= versionWith.history ? await this.history.fileWriter(state.history.to, options) : undefined;
+    let to = 0;
+    const chunks = withoutSecrets(chunksAfter(this.#replica.snapshots, index, first), (record) => (to = historyEndIn(record) ?? to));
     return {
       index,
       term,
-      file: writeSnapshotFile({ ...header, chunks: first.chunks, savedAtMs, askedTokens, leftOut: ['secrets'] }, chunks),
+      file: writeSnapshotFile(
+        { ...header, chunks: first.chunks, savedAtMs, askedTokens, leftOut: ['secrets'] },
+        chunks,
+        writeHistory && (() => writeHistory({ index, to })),
+      ),
     };
   }
 

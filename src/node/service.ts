@@ -262,6 +262,13 @@ export interface Health {
  * A snapshot download, as the bytes of a snapshot file. If the node stops or replaces the snapshot, the file ends
  * early.
  */
+export interface SnapshotOptions extends TokenBounds {
+  /** False leaves the history out. */
+  readonly history?: boolean | undefined;
+  /** For the file's header. */
+  readonly askedTokens?: boolean | undefined;
+}
+
 export interface SnapshotDownload {
   readonly index: LogIndex;
   readonly term: Term;
@@ -496,8 +503,8 @@ export interface NodeService {
   /** The state of autopilot, as the leader sees it. */
   autopilot(options?: RequestBounds): Promise<AutopilotStatus>;
   readonly steps: Pick<UpgradeSteps, 'vitals' | 'audit' | 'goBack'>;
-  /** The state at a linearizable point, which includes every write acknowledged before the request. */
-  snapshot(options?: RequestBounds & { readonly askedTokens?: boolean | undefined }): Promise<SnapshotDownload>;
+  /** State and history at a linearizable point, which includes every write acknowledged before the request. */
+  snapshot(options?: SnapshotOptions): Promise<SnapshotDownload>;
   /** The Byzantine votes that this node knows; undefined if it is not a member of the epoch. */
   readonly votes: VoteService | undefined;
   /** Resolves when the vote is durable on this node. */

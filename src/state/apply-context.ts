@@ -2,6 +2,7 @@ import { type Failure, failure, type FailureCode } from '../core/errors.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { Seat } from '../registry/seats.ts';
+import { surplusDeadTasks, surplusDeadText } from '../tasks/retention.ts';
 import type { RuleTable } from '../tasks/routing.ts';
 import { type Run, sumOver, runText } from '../tasks/runs.ts';
 import type { TaskApplyContext } from '../tasks/task-apply-context.ts';
@@ -97,15 +98,24 @@ export const taskAccepted = (task: StoredTask): CommandOutcome =>
 /** Reason why there is no room for more unfinished tasks. */
 export function lackOfRoom(context: ApplyContext, added: readonly Run[]): CommandOutcome | undefined {
   const { tasks, limits, version } = context;
-  if (added.reduce((live, run) => live + run.length, tasks.live) > limits.maxTasks)
-    return refused('overloaded', 'there are as many tasks as this cluster keeps', { maxTasks: limits.maxTasks });
+  const surplus = surplusDeadTasks(context);
+  if (added.reduce((count, run) => count + run.length, tasks.live + surplus) > limits.maxTasks)
+    return refused('overloaded', `there are as many tasks as this cluster keeps${deadAdvice(surplus)}`, { maxTasks: limits.maxTasks });
   const length = added.reduce((sum, run) => sum + runText(run) + (version < versionWith.allTextCounted ? 0 : sumOver(run, needsLength)), 0);
-  return hasRoomFor(context, length) ? undefined : refused('overloaded', 'payloads fill the room they have');
+  return hasRoomFor(context, length)
+    ? undefined
+    : refused('overloaded', `payloads fill the room they have${deadAdvice(surplusDeadText(context))}`);
 }
+
+const deadAdvice = (surplus: number): string => (surplus > 0 ? '; dead tasks count too: run quorate dlq retry or quorate dlq purge' : '');
 
 /** Whether unfinished tasks may have so much more text. */
 export const hasRoomFor = ({ tasks, limits, version }: ApplyContext, length: number): boolean =>
-  tasks.liveText + (version < versionWith.allTextCounted ? 0 : tasks.liveOtherText) + length <= limits.maxTaskText;
+  tasks.liveText +
+    (version < versionWith.allTextCounted ? 0 : tasks.liveOtherText) +
+    surplusDeadText({ tasks, limits, version }) +
+    length <=
+  limits.maxTaskText;
 
 /**
  * Whether a task may end with so much text. One that an unfinished task names can't be removed to make room. It may use

@@ -134,8 +134,9 @@ export const queueBounds = {
   burst: 1_000_000,
   failures: 1000,
   breakerMs: 3_600_000,
-  keep: 100_000,
 };
+/** The most dead tasks that a queue may keep before state version 10. */
+export const earlierMaxKeep = 100_000;
 /** Limits of the rule table. */
 export const ruleBounds = { rules: 256, expressions: 32, conditions: 8, pattern: 256, targets: 16 };
 /** A schedule's name, which leaves room for a date in the ids of its tasks. */

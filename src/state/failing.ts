@@ -1,6 +1,7 @@
 import { versionWith } from '../core/state-rules.ts';
 import { spanText } from '../tasks/gates/gate.ts';
 import { sparesAttempts } from '../tasks/gates/outage.ts';
+import { maxShortError } from '../tasks/limits.ts';
 import { stayingOnce } from '../tasks/passing.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
 import { backoffMs, lastAttemptOf, withError } from '../tasks/task.ts';
@@ -59,8 +60,6 @@ function keptOf(task: StoredTask, { error, stack }: FailedAttempt, fits: (length
   if (stack !== undefined && fits(error.length + stack.length)) return withError(task, error, stack);
   return withError(task, fits(error.length) ? error : undefined);
 }
-
-const maxShortError = 200;
 
 /**
  * Whether there is room for the error of a task that can't be removed, because it waits for its retry or others name

@@ -21,7 +21,7 @@ export interface AgentMessage {
 export interface Mailbox {
   /** Oldest first. */
   readonly numbers: readonly LogIndex[];
-  /** Messages that were dropped since the agent last marked any as read. */
+  /** Messages that have expired, or found the mailbox full, since the agent last marked any as read. */
   readonly dropped: number;
 }
 
@@ -89,11 +89,17 @@ export class Messages {
     this.#count(message, 1);
   }
 
-  /** Puts a message into a mailbox. If that has more than `most` then, its oldest message is dropped. */
+  /** Puts a message into a mailbox. Before state version 10, that may be full, and then drops its oldest one. */
   deliver(agent: AgentId, number: LogIndex, most: number): void {
     const { numbers, dropped } = this.mailboxOf(agent);
     this.restore(agent, { numbers: [...numbers, number], dropped }, [number]);
     if (numbers.length >= most) this.dropOldest(agent);
+  }
+
+  /** Notes that a swarm's message has found no room in the mailbox. */
+  miss(agent: AgentId): void {
+    const { numbers, dropped } = this.mailboxOf(agent);
+    this.#mailboxes.set(agent, { numbers, dropped: Math.min(dropped + 1, Number.MAX_SAFE_INTEGER) });
   }
 
   dropOldest(agent: AgentId): void {

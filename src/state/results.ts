@@ -1,5 +1,5 @@
 import { failure, type Failure } from '../core/errors.ts';
-import type { LogIndex, TaskId } from '../core/ids.ts';
+import type { AgentId, LogIndex, TaskId } from '../core/ids.ts';
 import type { TaskState } from '../tasks/task.ts';
 
 /** The result of a command. It is kept in its session until acknowledged, so it must stay small. */
@@ -10,6 +10,8 @@ export type CommandResult =
 /** The holder's next move after a save: it goes on, returns a task whose budget is used up, or ends a cancelled one. */
 export const movesAfterSave = ['continue', 'release', 'cancel'] as const;
 export type MoveAfterSave = (typeof movesAfterSave)[number];
+
+export const maxNamedAgents = 16;
 
 export type ResultValue =
   | { readonly kind: 'saved'; readonly next: MoveAfterSave }
@@ -25,6 +27,8 @@ export type ResultValue =
       /** False if the task already existed. */
       readonly created: boolean;
     }
+  /** A message that some agents had no room for. It names the first `maxNamedAgents` of them. */
+  | { readonly kind: 'sent'; readonly full: readonly AgentId[] }
   /** Index of the entry that carried it out; a repeat gets the first one. */
   | { readonly kind: 'decision'; readonly index: LogIndex }
   /** The results of its commands, in their order. `resultsIn` gives one for each. */

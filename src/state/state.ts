@@ -12,7 +12,8 @@ import type { StateEvent } from '../tasks/events.ts';
 import type { HistoryRecord } from '../tasks/history-records.ts';
 import { HistoryTable } from '../tasks/history-table.ts';
 import { defaultLimits, maxMovesPerCommand, type StateLimits } from '../tasks/limits.ts';
-import { Queues } from '../tasks/queues.ts';
+import { defaultSettingsIn, Queues } from '../tasks/queues.ts';
+import { defaultQueue } from '../tasks/task.ts';
 import { nextForgotten, nextRemovalTs, tooMany } from '../tasks/retention.ts';
 import { RuleTable } from '../tasks/routing.ts';
 import { TaskTable } from '../tasks/task-table.ts';
@@ -91,7 +92,7 @@ export class ClusterState {
   readonly registry = new Registry();
   readonly tasks: TaskTable;
   readonly history = new HistoryTable();
-  readonly queues = new Queues();
+  readonly queues: Queues;
   readonly batches = new Batches();
   readonly rules = new RuleTable();
   readonly seats = new Seats();
@@ -117,6 +118,7 @@ export class ClusterState {
     this.#version = version;
     this.limits = { ...defaultLimits, ...limits };
     this.tasks = new TaskTable(this.limits);
+    this.queues = new Queues(version);
     this.sessions = new Sessions(this.limits);
     this.idempotency = new IdempotencyKeys(this.limits);
     this.decisions = new Decisions(this.limits.maxDecisions);
@@ -238,6 +240,8 @@ export class ClusterState {
       if (version > newestVersion)
         throw new LaterState(upgradeThis('read the state', `it has state version ${version}; this release knows up to ${newestVersion}`));
       state.#version = version;
+      // A snapshot of a version without queues has no record of this one.
+      state.queues.of({ queue: defaultQueue }).settings = defaultSettingsIn(version);
       state.#index = index;
       state.#ts = ts;
       state.tasks.advance(ts);

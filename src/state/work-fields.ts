@@ -2,8 +2,8 @@ import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
 import { isTracestate, maxTracestateLength } from '../core/tracestate.ts';
 import { hasInstructions, maxPromptLength, maxSchemaLength } from '../core/instructions.ts';
 import type { Rate } from '../tasks/bucket.ts';
-import { maxPriority, maxUnits } from '../tasks/limits.ts';
-import { defaultSettings, historyModes, type QueueSettings } from '../tasks/queues.ts';
+import { allDeadTasks, maxPriority, maxUnits } from '../tasks/limits.ts';
+import { defaultSettings, earlierSettings, historyModes, type QueueSettings } from '../tasks/queues.ts';
 import type { Rule } from '../tasks/rule.ts';
 import { strategyNames } from '../tasks/strategies/all.ts';
 import { optionFacts, type OptionName, optionNames, type TaskOptions } from '../tasks/task-options.ts';
@@ -22,6 +22,7 @@ import {
   maxNoteLength,
   maxPayloadLength,
   maxTags,
+  earlierMaxKeep,
   queueBounds,
   raceBounds,
   ruleBounds,
@@ -151,55 +152,58 @@ const rate: Field<Rate> = where(
 const usual = defaultSettings;
 
 /** All settings of a queue. One that is missing has its default. */
-export const settingsField: Field<QueueSettings> = shape({
-  weight: orElse(whole(1, queueBounds.weight), usual.weight),
-  strategy: orElse(oneOf(strategyNames), usual.strategy),
-  weights: orEmpty(
-    shape({
-      load: orElse(decimal(0, queueBounds.weight), usual.weights.load),
-      latency: orElse(decimal(0, queueBounds.weight), usual.weights.latency),
-      failures: orElse(decimal(0, queueBounds.weight), usual.weights.failures),
-    }),
-  ),
-  requires: orElse(texts(maxTags, 1, maxNameLength), usual.requires),
-  swarm: optional(tag),
-  task: orEmpty(
-    shape({
-      priority: orElse(priority, usual.task.priority),
-      maxAttempts: orElse(attempts, usual.task.maxAttempts),
-      leaseMs: orElse(lease, usual.task.leaseMs),
-      backoff: orEmpty(
-        shape({
-          baseMs: orElse(backoff.baseMs, usual.task.backoff.baseMs),
-          factor: orElse(backoff.factor, usual.task.backoff.factor),
-          maxMs: orElse(backoff.maxMs, usual.task.backoff.maxMs),
-        }),
-      ),
-      attemptTimeoutMs: attemptTimeout,
-    }),
-  ),
-  maxWaiting: orElse(whole(1, queueBounds.maxWaiting), usual.maxWaiting),
-  warnAt: orElse(decimal(0.01, 1), usual.warnAt),
-  maxRunning: optional(whole(1, queueBounds.maxRunning)),
-  rate: optional(rate),
-  intake: optional(rate),
-  budget: optional(
-    shape({ perMs: optional(period), units: orEmpty(mapOf(maxUnits, unit, shape({ limit: amount, reserve: optional(amount) }))) }),
-  ),
-  breaker: orEmpty(
-    shape({
-      failures: orElse(whole(1, queueBounds.failures), usual.breaker.failures),
-      openMs: orElse(whole(1, queueBounds.breakerMs), usual.breaker.openMs),
-      trialMs: orElse(whole(1, queueBounds.breakerMs), usual.breaker.trialMs),
-    }),
-  ),
-  dead: orEmpty(
-    shape({ keep: orElse(whole(0, queueBounds.keep), usual.dead.keep), forMs: orElse(whole(0, queueBounds.perMs), usual.dead.forMs) }),
-  ),
-  keepMs: optional(whole(0, queueBounds.perMs)),
-  agingMs: optional(whole(0, queueBounds.perMs)),
-  history: optional(oneOf(historyModes)),
-});
+const settingsWith = (keep: Field<number>): Field<QueueSettings> =>
+  shape({
+    weight: orElse(whole(1, queueBounds.weight), usual.weight),
+    strategy: orElse(oneOf(strategyNames), usual.strategy),
+    weights: orEmpty(
+      shape({
+        load: orElse(decimal(0, queueBounds.weight), usual.weights.load),
+        latency: orElse(decimal(0, queueBounds.weight), usual.weights.latency),
+        failures: orElse(decimal(0, queueBounds.weight), usual.weights.failures),
+      }),
+    ),
+    requires: orElse(texts(maxTags, 1, maxNameLength), usual.requires),
+    swarm: optional(tag),
+    task: orEmpty(
+      shape({
+        priority: orElse(priority, usual.task.priority),
+        maxAttempts: orElse(attempts, usual.task.maxAttempts),
+        leaseMs: orElse(lease, usual.task.leaseMs),
+        backoff: orEmpty(
+          shape({
+            baseMs: orElse(backoff.baseMs, usual.task.backoff.baseMs),
+            factor: orElse(backoff.factor, usual.task.backoff.factor),
+            maxMs: orElse(backoff.maxMs, usual.task.backoff.maxMs),
+          }),
+        ),
+        attemptTimeoutMs: attemptTimeout,
+      }),
+    ),
+    maxWaiting: orElse(whole(1, queueBounds.maxWaiting), usual.maxWaiting),
+    warnAt: orElse(decimal(0.01, 1), usual.warnAt),
+    maxRunning: optional(whole(1, queueBounds.maxRunning)),
+    rate: optional(rate),
+    intake: optional(rate),
+    budget: optional(
+      shape({ perMs: optional(period), units: orEmpty(mapOf(maxUnits, unit, shape({ limit: amount, reserve: optional(amount) }))) }),
+    ),
+    breaker: orEmpty(
+      shape({
+        failures: orElse(whole(1, queueBounds.failures), usual.breaker.failures),
+        openMs: orElse(whole(1, queueBounds.breakerMs), usual.breaker.openMs),
+        trialMs: orElse(whole(1, queueBounds.breakerMs), usual.breaker.trialMs),
+      }),
+    ),
+    dead: orEmpty(shape({ keep, forMs: orElse(whole(0, queueBounds.perMs), usual.dead.forMs) })),
+    keepMs: optional(whole(0, queueBounds.perMs)),
+    agingMs: optional(whole(0, queueBounds.perMs)),
+    history: optional(oneOf(historyModes)),
+  });
+
+export const settingsField = settingsWith(orElse(whole(0, allDeadTasks), usual.dead.keep));
+/** The same before state version 10. */
+export const earlierSettingsField = settingsWith(orElse(whole(0, earlierMaxKeep), earlierSettings.dead.keep));
 
 const pattern = text(0, ruleBounds.pattern);
 const rule: Field<Rule> = shape({

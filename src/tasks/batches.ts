@@ -1,5 +1,6 @@
 import type { LogIndex, TaskId } from '../core/ids.ts';
 import { type Instructions, instructionsLength } from '../core/instructions.ts';
+import { versionWith } from '../core/state-rules.ts';
 import { byText } from '../core/text-order.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { rowOf } from './rows.ts';
@@ -49,10 +50,12 @@ export interface BatchInput {
 /** The limit on what all rows of a batch and their descendants may use. `gates/batch-budget.ts` enforces it. */
 export interface BatchBudget {
   readonly limits: Readonly<Record<string, number>>;
-  /** The most that one attempt has used, in the units of `limits`. Undefined until an attempt has shown its cost. */
+  /** The most that one attempt has used, in the units of `limits` that were reported. Undefined at first. */
   readonly peak: Amounts | undefined;
   /** The kinds of descendants (`kindOfChild`) that have shown their cost. A row's cost says nothing about theirs. */
   readonly pricedKinds: readonly string[];
+  /** A unit without which a row has succeeded. No row starts until a person sets the budget again. */
+  readonly unreported?: string | undefined;
 }
 
 export const newBudget = (limits: BatchBudget['limits']): BatchBudget => ({ limits, peak: undefined, pricedKinds: [] });
@@ -121,6 +124,10 @@ export function amountIn(amounts: Amounts | undefined, unit: string): number {
   for (const [name, amount] of amounts ?? []) if (name.toLowerCase() === unit.toLowerCase()) sum += amount;
   return sum;
 }
+
+/** Whether the amounts name a unit, whatever its case. An amount of 0 is a report too. */
+export const hasUnit = (amounts: Amounts | undefined, unit: string): boolean =>
+  [...(amounts?.keys() ?? [])].some((name) => name.toLowerCase() === unit.toLowerCase());
 
 const isIdle = ({ counts }: StoredBatch): boolean => counts.waiting + counts.running === 0;
 
@@ -224,13 +231,16 @@ export class Batches {
   }
 
   /** Notes the whole usage of an attempt that has ended. */
-  onPriced(task: Task, used: Amounts | undefined): void {
+  onPriced(task: Task, used: Amounts | undefined, version: number): void {
     const batch = this.owning(task);
     if (batch?.budget === undefined || isFreeOfCharge(task)) return;
     const { limits, peak } = batch.budget;
     const pricedKinds = batch.budget.pricedKinds.concat(isUnpricedChild(batch.budget, task) ? kindOfChild(task) : []);
-    const most = Object.keys(limits).map((unit) => [unit, Math.max(peak?.get(unit) ?? 0, amountIn(used, unit))] as const);
-    this.put({ ...batch, budget: { limits, peak: new Map(most), pricedKinds } });
+    const isKnown = (unit: string): boolean => version < versionWith.unreportedUnits || peak?.has(unit) === true || hasUnit(used, unit);
+    const most = Object.keys(limits)
+      .filter(isKnown)
+      .map((unit) => [unit, Math.max(peak?.get(unit) ?? 0, amountIn(used, unit))] as const);
+    this.put({ ...batch, budget: { ...batch.budget, peak: new Map(most), pricedKinds } });
   }
 
   onAnswered(task: Task, model: string): void {

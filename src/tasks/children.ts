@@ -1,5 +1,6 @@
 import { stepLimits } from '../core/steps.ts';
 import { amended, type SpawnedChild } from './logbook.ts';
+import { surplusDeadText } from './retention.ts';
 import type { StoredTask } from './stored-task.ts';
 import type { TaskApplyContext } from './task-apply-context.ts';
 import { byCreation, firstIndexOf, owningBatchOf, type Dismissal, isTerminal, logbookOf, type ParentLink, type Task } from './task.ts';
@@ -45,8 +46,12 @@ export function dismiss(tables: Tables, parent: Task, children: readonly Spawned
 }
 
 /** Whether unfinished tasks may keep so much more text of steps. They have more room than submissions. */
-export const hasRoomForSteps = ({ tasks, limits }: Pick<TaskApplyContext, 'tasks' | 'limits'>, length: number): boolean =>
-  tasks.liveText + tasks.liveOtherText + length <= limits.maxTaskText + limits.maxTerminalText;
+export const hasRoomForSteps = (
+  { tasks, limits, version }: Pick<TaskApplyContext, 'tasks' | 'limits' | 'version'>,
+  length: number,
+): boolean =>
+  tasks.liveText + tasks.liveOtherText + surplusDeadText({ tasks, limits, version }) + length <=
+  limits.maxTaskText + limits.maxTerminalText;
 
 /** The error with which a join shows an ended child. */
 export const errorOfEnd = ({ state, error, history }: Task): string | undefined =>

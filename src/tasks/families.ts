@@ -2,10 +2,13 @@ import type { TaskId } from '../core/ids.ts';
 import type { StoredTask } from './stored-task.ts';
 import { byCreation, isTerminal, millionthsOf, type Task } from './task.ts';
 
-/** The first unit of a task's budget that is used up. */
+/** The first unit of a task's budget that is used up, or can't be counted. */
 export const exhaustedUnitOf = (payer: Task | undefined): string | undefined =>
   payer &&
-  Object.entries(payer.extras?.budget ?? {}).find(([unit, limit]) => (payer.extras?.charged?.get(unit) ?? 0) >= millionthsOf(limit))?.[0];
+  (Object.entries(payer.extras?.budget ?? {}).find(
+    ([unit, limit]) => (payer.extras?.charged?.get(unit) ?? 0) >= millionthsOf(limit),
+  )?.[0] ??
+    payer.extras?.unreported);
 
 /**
  * The unfinished tasks under each budget. A *family* is a task with a budget, its *payer*, and all its descendants. It

@@ -16,7 +16,10 @@ export interface StateLimits {
   readonly maxTerminalText: number;
   /** How long a finished task is kept, unless its queue says otherwise. */
   readonly retentionMs: number;
-  /** The same for dead tasks, which have their own limits. From state version 3 on, their queue sets the time. */
+  /**
+   * The room of dead tasks. More of them take the room of unfinished tasks; before state version 10, the oldest are
+   * removed. From state version 3 on, their queue sets the time.
+   */
   readonly maxDead: number;
   readonly maxDeadText: number;
   readonly deadRetentionMs: number;
@@ -78,7 +81,7 @@ export interface StateLimits {
   readonly maxBatches: number;
   /** How long an ended batch is kept, unless the history keeps its rows longer. */
   readonly batchMs: number;
-  /** Unread messages of one agent. Beyond this, its oldest is dropped. */
+  /** Unread messages of one agent. It gets no further ones. */
   readonly maxUnread: number;
   /** The room of all unread messages (`roomOf`), and of one sender's. More are rejected as `overloaded`. */
   readonly maxMessageText: number;
@@ -147,6 +150,8 @@ export const defaultLimits: StateLimits = {
 
 /** Steps of a task's history that are kept. */
 export const maxHistory = 32;
+/** Characters of an error that is kept even if long errors have filled their room. */
+export const maxShortError = 200;
 /** Limit of agents that a task avoids because they lost or failed it. */
 export const maxExcluded = 3;
 /**
@@ -171,6 +176,8 @@ export const releaseCharge = Math.floor(maxReturns / maxReleases);
 export const earlierMaxResults = 1_000_000;
 /** The longest time for which a finished task is kept before state version 6. */
 export const earlierRetentionMs = 3_600_000;
+/** More dead tasks than a cluster has room for. By default, a queue keeps so many. */
+export const allDeadTasks = 2_000_000;
 /** Limit of dead tasks in state version 2. */
 export const earlierMaxDead = 10_000;
 /** An agent is full once its tasks name so many predecessors. If it is lost, all are released in one step. */

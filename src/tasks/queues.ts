@@ -1,7 +1,9 @@
 import { defaultLeaseMs } from '../core/patient-lease.ts';
 import { defined } from '../core/assert.ts';
 import type { TaskId } from '../core/ids.ts';
+import { versionWith } from '../core/state-rules.ts';
 import type { Rate } from './bucket.ts';
+import { allDeadTasks } from './limits.ts';
 import type { StrategyName } from './strategies/all.ts';
 import type { LoadWeights } from './strategies/strategy.ts';
 import type { TaskOptions } from './task-options.ts';
@@ -61,8 +63,14 @@ export const defaultSettings: QueueSettings = {
   intake: undefined,
   budget: undefined,
   breaker: { failures: 5, openMs: 30_000, trialMs: 10_000 },
-  dead: { keep: 1000, forMs: 7 * 86_400_000 },
+  dead: { keep: allDeadTasks, forMs: 7 * 86_400_000 },
 };
+
+/** The defaults before state version 10. */
+export const earlierSettings: QueueSettings = { ...defaultSettings, dead: { ...defaultSettings.dead, keep: 1000 } };
+
+export const defaultSettingsIn = (version: number): QueueSettings =>
+  version < versionWith.deadTasksStay ? earlierSettings : defaultSettings;
 
 export interface Pause {
   readonly by: string | undefined;
@@ -99,9 +107,9 @@ export interface Queue {
   level: (typeof fillLevels)[number];
 }
 
-export const newQueue = (name: string): Queue => ({
+export const newQueue = (name: string, settings = defaultSettings): Queue => ({
   name,
-  settings: defaultSettings,
+  settings,
   pause: undefined,
   rateUs: 0,
   intakeUs: 0,
@@ -113,8 +121,8 @@ export const newQueue = (name: string): Queue => ({
 
 /** The queues by name, in order of creation. `default` always exists. Only `apply` changes them. */
 export class Queues extends Map<string, Queue> {
-  constructor() {
-    super([[defaultQueue, newQueue(defaultQueue)]]);
+  constructor(version: number) {
+    super([[defaultQueue, newQueue(defaultQueue, defaultSettingsIn(version))]]);
   }
 
   /** The queue of an unfinished task. */

@@ -3,7 +3,7 @@ import { byText } from '../core/text-order.ts';
 import { type EndedTasks, endOf } from './ended-tasks.ts';
 import { earlierMaxDead, earlierRetentionMs } from './limits.ts';
 import type { QueueTally } from './queue-tally.ts';
-import { defaultSettings } from './queues.ts';
+import { defaultSettingsIn } from './queues.ts';
 import type { TaskApplyContext } from './task-apply-context.ts';
 import type { StoredTask } from './stored-task.ts';
 import { defaultQueue } from './task.ts';
@@ -43,7 +43,7 @@ export function nextForgotten(kept: Kept): Removal | undefined {
 /** When the oldest dead task of a queue is removed; 0 if it has too many, and Infinity if it has none. */
 export function deadDueTs({ queues, version }: Kept, queue: string, dead: EndedTasks): number {
   if (dead.first === undefined || version < versionWith.queues) return Infinity;
-  const { keep, forMs } = (queues.get(queue)?.settings ?? defaultSettings).dead;
+  const { keep, forMs } = (queues.get(queue)?.settings ?? defaultSettingsIn(version)).dead;
   return dead.size > keep ? 0 : endOf(dead.first) + forMs;
 }
 
@@ -70,6 +70,14 @@ export function* dueForRemoval(kept: Kept, ts: number): Generator<StoredTask, vo
   }
 }
 
+/** The number of dead tasks beyond their own room. They take that of unfinished tasks. */
+export const surplusDeadTasks = ({ tasks, limits, version }: Omit<Kept, 'queues'>): number =>
+  version < versionWith.deadTasksStay ? 0 : Math.max(0, tasks.dead.size - limits.maxDead);
+
+/** The same for their text. */
+export const surplusDeadText = ({ tasks: { dead }, limits, version }: Omit<Kept, 'queues'>): number =>
+  version < versionWith.deadTasksStay ? 0 : Math.max(0, dead.text + dead.otherText - limits.maxDeadText);
+
 /** The task to remove if there are too many or their text is too long. The newest one always stays. */
 export function tooMany(kept: Kept): StoredTask | undefined {
   const { limits, version } = kept;
@@ -80,7 +88,7 @@ export function tooMany(kept: Kept): StoredTask | undefined {
       ? nextForgotten(kept)?.task
       : undefined;
   const maxDead = version < versionWith.queues ? Math.min(limits.maxDead, earlierMaxDead) : limits.maxDead;
-  if (isOver(dead.size, dead.text + dead.otherText, maxDead, limits.maxDeadText)) return dead.first;
+  if (version < versionWith.deadTasksStay && isOver(dead.size, dead.text + dead.otherText, maxDead, limits.maxDeadText)) return dead.first;
   const neededText = needed.text + needed.otherText;
   if (!isOver(ended.size + needed.size, ended.text + ended.otherText + neededText, limits.maxTerminal, limits.maxTerminalText))
     return undefined;

@@ -79,6 +79,8 @@ export interface TaskExtras extends TaskOptions {
   readonly dismissal?: Dismissal | undefined;
   /** Usage of the task and its descendants in the units of its `budget`. No retry resets it. */
   readonly charged?: Amounts | undefined;
+  /** A unit of its `budget` without which a descendant has succeeded. It counts as used up until the budget is set. */
+  readonly unreported?: string | undefined;
   /** `row = rowOffset + place`, so that the rows of a run share their extras. */
   readonly rowOffset?: number | undefined;
   /** The predecessors for which it still waits. */

@@ -11,7 +11,7 @@ import type { EndedAttempt, StateEvent } from './events.ts';
 import { queueGates } from './gates/all.ts';
 import { bringsError } from './history-records.ts';
 import { keepEnds, keepRecord, keepsOutcome } from './keeping.ts';
-import { earlierExclusionMs, maxExcluded, maxPurgesPerEnd, maxReturns, releaseCharge } from './limits.ts';
+import { earlierExclusionMs, maxExcluded, maxPurgesPerEnd, maxReturns, maxShortError, releaseCharge } from './limits.ts';
 import { afterWait, amended, joinedChildren } from './logbook.ts';
 import { staying, unnamed } from './passing.ts';
 import type { Queue } from './queues.ts';
@@ -39,7 +39,7 @@ import {
   type TaskState,
   withError,
 } from './task.ts';
-import { settleUsage, spentBy } from './usage.ts';
+import { checkChildCost, checkRowCost, settleUsage, spentBy } from './usage.ts';
 
 type Changes = Omit<TaskChanges, 'state' | 'history'>;
 
@@ -91,6 +91,7 @@ function transit(context: TaskApplyContext, run: Run, transition: Transition): v
   if (wasHeld && from !== undefined && !isHeld(state)) context.registry.changeLoad(from, -run.length);
   if (!wasHeld && agent !== undefined && isHeld(state)) context.registry.changeLoad(agent, run.length);
   emitRun(context, run, Number(isWaiting(state)) - Number(wasWaiting), reason, ran);
+  if (state === 'succeeded' && task.extras?.batch !== undefined && reason !== 'reused') checkRowCost(context, task);
   if (isTerminal(state)) keepEnds(context, run);
   if (isTerminal(state) && task.extras !== undefined) endInFamily(context, task);
 }
@@ -221,7 +222,8 @@ function endAttempt(
   const outcome = next === 'succeeded' ? 'success' : hasFailed && isBegun ? 'failure' : 'other';
   const ran = { agent: task.agent, ms: context.ts - (task.assignedTs ?? context.ts), outcome } as const;
   const amounts = task.extras?.usage?.amounts;
-  if (next === 'succeeded' || (amounts?.size ?? 0) > 0) context.batches.onPriced(task, amounts);
+  if (next === 'succeeded' || (amounts?.size ?? 0) > 0) context.batches.onPriced(task, amounts, context.version);
+  if (next === 'succeeded' && task.extras?.parent !== undefined) checkChildCost(context, task);
   if (isBegun && (hasFailed || reason === 'not_retryable') && context.version >= versionWith.batchFailures) context.batches.onFailed(task);
   if (!isTerminal(next) && (isBegun || amounts !== undefined) && keepsOutcome(context, task, hasFailed))
     keepAttempt(context, task, task.agent, changes, reason ?? next);
@@ -280,9 +282,20 @@ export function end(
   note?: string,
 ): void {
   become(context, task, state, merged(changes, { endedTs: context.ts }), reason, note);
+  if (state === 'dead') shortenError(context, task);
   const { dead } = context.tasks.of(task.queue);
   if (state === 'dead' && dead.first !== undefined && deadDueTs(context, task.queue, dead) === 0) purge(context, dead.first);
   purgeAfterEnds(context, 1);
+}
+
+/** A million tasks may die together. If their errors fill the room of dead tasks, only the history has a whole one. */
+function shortenError({ version, tasks, limits }: TaskApplyContext, task: StoredTask): void {
+  if (version < versionWith.deadTasksStay || tasks.dead.otherText <= limits.maxDeadText || task.error === undefined) return;
+  // Not a slice, which may split a surrogate pair, and would keep the whole text in memory.
+  const beginning = Array.from(task.error.slice(0, 2 * maxShortError))
+    .slice(0, maxShortError)
+    .join('');
+  tasks.move(task, withError(task, beginning === task.error ? beginning : `${beginning}…`));
 }
 
 /** Makes room for so many tasks that have just ended. */

@@ -1,5 +1,6 @@
 import { versionWith } from '../core/state-rules.ts';
 import { byText } from '../core/text-order.ts';
+import { hasUnit, isFreeOfCharge } from './batches.ts';
 import { withAncestors } from './children.ts';
 import { isExhausted, spend } from './gates/budget.ts';
 import { maxUnits } from './limits.ts';
@@ -76,10 +77,34 @@ export function sumOf(first: Amounts | undefined, second: Amounts | undefined): 
   return sums;
 }
 
-/** An attempt that began and ends without a last report costs at least its reserve. */
+/** Stops the batch of a row that has succeeded without a cost in a unit of the budget. That would limit nothing. */
+export function checkRowCost({ version, batches }: TaskApplyContext, row: StoredTask): void {
+  const batch = batches.owning(row);
+  if (version < versionWith.unreportedUnits || batch?.budget === undefined || isFreeOfCharge(row)) return;
+  const cost = costOfRow(row);
+  const unreported = Object.keys(batch.budget.limits).find((unit) => !hasUnit(cost, unit));
+  if (unreported !== undefined) batches.put({ ...batch, budget: { ...batch.budget, unreported } });
+}
+
+/**
+ * The same for the family of a child whose attempt succeeds. A family mixes kinds of work. So a child without any
+ * report counts as free once others have spent some of the unit.
+ */
+export function checkChildCost({ version, tasks }: TaskApplyContext, child: StoredTask): void {
+  const payer = tasks.payerOf(child);
+  if (version < versionWith.unreportedUnits || payer === undefined || payer === child || isFreeOfCharge(child)) return;
+  const cost = spentBy(child);
+  const isFree = (unit: string): boolean => (cost?.size ?? 0) === 0 && (payer.extras?.charged?.get(unit) ?? 0) > 0;
+  const unreported = Object.keys(payer.extras?.budget ?? {}).find((unit) => !hasUnit(cost, unit) && !isFree(unit));
+  if (unreported !== undefined) tasks.move(payer, { extras: { ...payer.extras, unreported } });
+}
+
+/** An attempt that began costs its queue at least the reserve of each unit for which it has no last report. */
 export function settleUsage(context: TaskApplyContext, task: StoredTask): void {
   const usage = task.extras?.usage;
   if (usage?.isLast !== true) charge(context, task, ({ unit, reserve }) => reserve - amountOf(context, usage?.amounts, unit));
+  else if (context.version >= versionWith.unreportedUnits)
+    charge(context, task, ({ unit, reserve }) => (hasUnit(usage.amounts, unit) ? 0 : reserve));
 }
 
 function charge(context: TaskApplyContext, task: StoredTask, costOf: Parameters<typeof spend>[2]): void {
@@ -103,9 +128,7 @@ export function budgetWarnings(
   for (const task of tables.tasks.of(name).ended.newestFirst()) if (sample.push(task) === maxSampled) break;
   const successes = sample.filter(({ state }) => state === 'succeeded');
   const reported = new Map(successes.flatMap(({ extras }) => [...(extras?.usage?.amounts ?? [])]));
-  const instead =
-    reported.size === 0 ? 'so each task costs the reserve' : `only ${[...reported.keys()].join(', ')}, so the budget doesn't hold`;
   return Object.keys(budget.units)
     .filter((unit) => successes.length > 0 && reportedAs(tables, reported, unit).length === 0)
-    .map((unit) => `the workers of queue ${name} never report ${unit}, ${instead}`);
+    .map((unit) => `the workers of queue ${name} never report ${unit}, so each task costs the reserve`);
 }

@@ -2,10 +2,11 @@ import { crc32 } from 'node:zlib';
 import { unreachable } from '../core/assert.ts';
 import { asBuffer } from '../core/bytes.ts';
 import { type Failure, failure, failureCode } from '../core/errors.ts';
+import { agentId } from '../core/ids.ts';
 import { isObject } from '../core/object-of.ts';
 import { batchBounds, maxErrorLength, maxIdempotencyKeyLength, maxNameLength } from '../state/bounds.ts';
 import { isOfThisRelease, readCommand, type SessionCommand, writeCommand } from '../state/commands.ts';
-import { type CommandResult, movesAfterSave, type ResultSpan, type ResultValue } from '../state/results.ts';
+import { type CommandResult, maxNamedAgents, movesAfterSave, type ResultSpan, type ResultValue } from '../state/results.ts';
 import { Flaw, name, optional, text, whole } from '../state/field.ts';
 import { taskStates } from '../tasks/task.ts';
 import { maxCommandBytes, maxCommandsPerEntry, maxCommandValues } from './limits.ts';
@@ -195,6 +196,8 @@ function valueFields(value: ResultValue): readonly unknown[] {
       return ['saved', value.next];
     case 'task':
       return ['task', value.task, value.state, value.created];
+    case 'sent':
+      return ['sent', value.full];
     case 'decision':
       return ['decision', value.index];
     case 'batch':
@@ -223,7 +226,7 @@ export function readResult(fields: unknown): CommandResult | undefined {
 }
 
 function readValue(reader: FieldReader): ResultValue | undefined {
-  const kind = reader.oneOf(['session', 'key', 'agent', 'ticket', 'saved', 'task', 'decision', 'batch', 'none']);
+  const kind = reader.oneOf(['session', 'key', 'agent', 'ticket', 'saved', 'task', 'sent', 'decision', 'batch', 'none']);
   switch (kind) {
     case 'session':
       return { kind, session: reader.int() };
@@ -237,6 +240,8 @@ function readValue(reader: FieldReader): ResultValue | undefined {
       return { kind, next: reader.oneOf(movesAfterSave) ?? 'continue' };
     case 'task':
       return { kind, task: taskNameIn(reader), state: reader.oneOf(taskStates) ?? 'pending', created: reader.boolean() };
+    case 'sent':
+      return { kind, full: reader.names(maxNamedAgents, agentId) };
     case 'decision':
       return { kind, index: reader.int() };
     case 'batch': {

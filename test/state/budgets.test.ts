@@ -78,6 +78,23 @@ describe('state: the budget of a task, at the edges', () => {
     expect([log.stateOf('p'), log.stateOf('asks'), log.state.tasks.families.sizeOf(log.task(p))]).to.deep.equal(['running', 'blocked', 3]);
   });
 
+  it('holds the family after a child without its unit, until it is set again', () => {
+    const log = new StepLog({ ...work('p'), options: { budget: { usd: 5 } } });
+    log.must(log.spawn('s', ['a', 'b', 'c', 'd', 'e']));
+
+    log.finish('a');
+    expect(log.states('b')).to.deep.equal(['blocked']);
+    expect(reasonOf(log, 'b')).to.match(/^a child of task p succeeded without reporting usd.* \| quorate task budget p usd=5$/);
+
+    log.must(put('p', { usd: 5 }));
+    log.finish('b', '1', 1);
+    // Beside children that pay, one without any report is free. One that reports only tokens is not.
+    log.finish('c');
+    expect(log.starts('d')).to.equal(true);
+    log.complete('d', { tokens: 9 });
+    expect(log.states('e')).to.deep.equal(['blocked']);
+  });
+
   it('may be given to a child of a task without one', () => {
     const log = new StepLog();
 
@@ -102,11 +119,11 @@ describe('state: the budget of a batch, at the edges', () => {
     const [first = '', second = '', third = ''] = [...log.state.tasks].map(({ id }) => id);
     log.starts(first);
     expect(reasonOf(log, third)).to.include('waits to see what the first such task costs');
-    log.complete(first, { usd: 1.5 });
+    log.complete(first, { usd: 1.5, tokens: 1 });
     log.starts(second);
     expect(reasonOf(log, third)).to.include('reserves the rest of its budget for its running tasks');
 
-    log.complete(second, { usd: 1.5 });
+    log.complete(second, { usd: 1.5, tokens: 1 });
 
     expect(exhaustionOf(log.state.batches.get(batch))).to.deep.equal({
       detail: 'batch b spent 3 of 3 usd',
@@ -143,7 +160,7 @@ describe('state: the budget of a batch, at the edges', () => {
 describe('state: the budget of a queue, at the edges', () => {
   function after(...reports: (Record<string, number> | undefined)[]): WorkLog {
     const log = new WorkLog();
-    log.must(settings('default', { budget: { units: { usd: { limit: 100, reserve: 30 } } } }));
+    log.must(settings('default', { budget: { units: { usd: { limit: 100 * Math.max(1, reports.length), reserve: 30 } } } }));
     for (const [i, usage] of reports.entries()) {
       log.submit(`t${i}`);
       log.starts(`t${i}`);
@@ -156,12 +173,21 @@ describe('state: the budget of a queue, at the edges', () => {
     return budgetWarnings(state, defined(state.queues.get('default'), 'it always exists')).join();
   };
 
+  it('charges the reserve for a unit that the last report lacks, and nothing for a reported 0', () => {
+    const spentAfter = (...reports: Parameters<typeof after>) =>
+      after(...reports)
+        .state.queues.get('default')
+        ?.spent.get('usd');
+
+    expect([spentAfter({ tokens: 7 }), spentAfter({ tokens: 7, USD: 0 })]).to.deep.equal([30e6, 0]);
+  });
+
   it('warns if none of the last 20 successes has reported its unit', () => {
     const tokens = (length: number) => Array.from({ length }, () => ({ tokens: 1 }));
 
     expect([warningsAfter(), warningsAfter({ USD: 1 }, ...tokens(19))]).to.deep.equal(['', '']);
     expect(warningsAfter({ usd: 1 }, ...tokens(20))).to.equal(
-      "the workers of queue default never report usd, only tokens, so the budget doesn't hold",
+      'the workers of queue default never report usd, so each task costs the reserve',
     );
     expect(warningsAfter(undefined)).to.include('so each task costs the reserve');
   });

@@ -238,7 +238,7 @@ describe('state: a write with ifHeld', () => {
   it('is refused after a restore, and the next holder has a higher fence than all that the old cluster gave', () => {
     const old = lineOf('ab');
     const state = ClusterState.restore([...forNewCluster(old.state.snapshot())]);
-    const log = Object.assign(new Log(), { state, index: skipAhead(state, old.index) });
+    const log = Object.assign(new Log(), { state, index: skipAhead(state, old.index, { unixMs: state.ts }) });
     lineOf('c', 1, old);
     for (const owner of 'ab') old.must(giveBack(owner));
 

@@ -199,7 +199,7 @@ describe("state: a budget's unit", () => {
 
     expect(warnings()).to.deep.equal([]);
     succeed(log, 't', {}, { usd: 30, tokens: 1 });
-    expect(warnings()).to.deep.equal(["the workers of queue default never report dollars, only tokens, usd, so the budget doesn't hold"]);
+    expect(warnings()).to.deep.equal(['the workers of queue default never report dollars, so each task costs the reserve']);
   });
 });
 

@@ -12,8 +12,8 @@ type Send = CommandOf<'SendMessage'>;
 type Reserve = CommandOf<'ReservePaths'>;
 
 /** `a1` and `a2` are in the swarm `red`, and `a3` is in none. */
-function team(limits: Partial<StateLimits> = {}): Log {
-  const log = new Log(limits);
+function team(limits: Partial<StateLimits> = {}, version?: number): Log {
+  const log = new Log(limits, version);
   for (const agent of [a1, a2, a3]) log.must(registration({ agent, swarms: agent === a3 ? [] : ['red'] }));
   return log;
 }
@@ -75,8 +75,33 @@ describe('state: messages', () => {
     expect(log.state.messages.room).to.equal(0);
   });
 
-  it('are 100 for each agent; the dropped ones are counted until it reads', () => {
+  it('are 100 for each agent; further ones are refused until it reads', () => {
     const log = team();
+
+    const results = Array.from({ length: 121 }, (_, i) => log.apply(message({ text: `${i}` })));
+
+    expect(results.findIndex(({ ok }) => !ok)).to.equal(100);
+    expect(results.at(-1)).to.nested.include({ 'failure.code': 'overloaded' });
+    expect(textsOf(log, a1)).to.deep.equal(Array.from({ length: 100 }, (_, i) => `${i}`));
+    log.must({ op: 'ReadMessages', agent: a1, upTo: results[0]?.index ?? 0 });
+    expect(log.apply(message()).ok).to.equal(true);
+  });
+
+  it('of a swarm reach the agents that have room, and name the others', () => {
+    const log = team({ maxUnread: 1 });
+    log.must(message({ text: 'first' }));
+
+    const some = log.apply(message({ kind: 'swarm', to: 'red', text: 'second' }));
+    const none = log.apply(message({ kind: 'swarm', to: 'red', text: 'third' }));
+
+    expect(some).to.deep.include({ value: { kind: 'sent', full: [a1] } });
+    expect(none).to.nested.include({ 'failure.code': 'overloaded' });
+    expect([textsOf(log, a1), textsOf(log, a2)]).to.deep.equal([['first'], ['second']]);
+    expect(log.state.messages.mailboxOf(a1).dropped).to.equal(1);
+  });
+
+  it('drop the oldest before state version 10; the dropped ones are counted until the agent reads', () => {
+    const log = team({}, 9);
     for (let i = 1; i <= 103; i++) log.must(message({ text: `${i}` }));
 
     expect(textsOf(log, a1)).to.have.length(100).and.to.include('4').and.not.include('3');
@@ -148,7 +173,7 @@ describe('state: reservations', () => {
   it('get a fence above those of the old cluster when they are renewed after a recovery, and keep that one', () => {
     const log = team();
     const fence = reserve(log, a1, 'f') ?? 0;
-    log.index = skipAhead(log.state, log.index);
+    log.index = skipAhead(log.state, log.index, { unixMs: log.ts });
 
     const renewed = reserve(log, a1, 'f');
 

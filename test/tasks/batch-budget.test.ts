@@ -3,6 +3,8 @@ import { BareLeader } from '../../sim/balance/bare-leader.ts';
 import { rowsLike } from '../../sim/drill/rows.ts';
 import { defined } from '../../src/core/assert.ts';
 import { type TaskId, taskId } from '../../src/core/ids.ts';
+import { ClusterState } from '../../src/state/state.ts';
+import { exhaustionOf } from '../../src/tasks/gates/batch-budget.ts';
 import type { TaskOptions } from '../../src/tasks/task-options.ts';
 import { submission } from '../support/state/log.ts';
 
@@ -30,13 +32,30 @@ describe('tasks: the budget of a batch', () => {
     ['of 1 usd', { usd: 1 }, undefined, [1, 4]],
     ['of 1 USD', { USD: 1 }, undefined, [1, 4]],
     ['of 2 usd', { usd: 2 }, undefined, [1, 1, 1]],
-    ['without a cost', undefined, undefined, [1, 19]],
+    ['without a report', undefined, undefined, [1]],
+    ['that report only tokens', { tokens: 7 }, undefined, [1]],
+    ['of 0 usd', { usd: 0 }, undefined, [1, 19]],
+    ['that are races without a report', undefined, { race: ['x', 'y'] }, [2]],
     ['with a budget of their own', { usd: 1 }, { budget: { usd: 2 } }, [2, 3]],
     ['that are races', { usd: 1 }, { race: ['x', 'y'] }, [2, 3]],
   ] as const)
     it(`starts rows ${rows} in rounds of ${rounds.join(', ')}`, () => {
       expect(roundsOf(budgeted(options), usage)).to.deep.equal(rounds);
     });
+
+  it('says that a row had no cost, and lets one more run each time it is set', () => {
+    const leader = budgeted();
+    const setAgain = () => leader.apply({ op: 'PutBatchBudget', batch, budget: { usd: 5 } });
+    roundsOf(leader, { tokens: 7 });
+
+    const reason = exhaustionOf(ClusterState.restore(leader.state.snapshot()).batches.get(batch));
+    expect(reason?.detail).to.contain('succeeded without reporting usd').and.contain('--price');
+    expect(reason?.next).to.equal('quorate batch budget b usd=5');
+    setAgain();
+    expect(roundsOf(leader, { tokens: 7 })).to.deep.equal([1]);
+    setAgain();
+    expect(roundsOf(leader, { usd: 1 })).to.deep.equal([1, 4]);
+  });
 
   it('learns nothing about costly children from their cheap parents', () => {
     const leader = budgeted();

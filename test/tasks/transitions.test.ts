@@ -782,7 +782,7 @@ describe('tasks: loss and time', () => {
     log.later(86_400_000);
     log.tick();
 
-    expect([atOnce, later, kept()]).to.deep.equal([['d2', 'd3', t2], ['d2', 'd3'], []]);
+    expect([atOnce, later, kept()]).to.deep.equal([['d1', 'd2', 'd3', t2], ['d1', 'd2', 'd3'], []]);
     expect(due).to.be.within(log.ts - 1000, log.ts + 10_000);
   });
 

@@ -3,12 +3,13 @@ import { mailboxAnswer, sentAnswer } from '../../../src/contract/answers/message
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { textOf } from '../../cli/payload.ts';
 import { openSession } from '../../cli/session.ts';
 import { wholeTaskId } from '../../cli/short-ids.ts';
 
-const sentSchema = pickFields(sentAnswer, 'number', 'recipients');
+const sentSchema = pickFields(sentAnswer, 'number', 'recipients', 'full');
 const mailboxSchema = pickFields(mailboxAnswer, 'items', 'unread', 'dropped');
 
 const pathOf = (kind: 'agent' | 'swarm', name: string): string => `/v1/${kind}s/${encodeURIComponent(name)}/messages`;
@@ -28,8 +29,14 @@ export function addMessageCommand(parent: Command, context: Context, kind: 'agen
       const { http, printer } = session;
       const task = flags.task && (await wholeTaskId(flags.task, session));
       const answer = await http.request('POST', pathOf(kind, to), { body: { ...flags, task, text: await textOf(text, context) } });
-      const { number, recipients } = sentSchema.parse(answer);
+      const { number, recipients, full } = sentSchema.parse(answer);
       printer.value(answer, () => `message ${number} waits for ${recipients.join(', ') || 'no other agent'}`);
+      if (full !== undefined)
+        throw new CliError(
+          exitCodes.error,
+          `the message did not reach ${full.join(', ')}: too many are unread`,
+          'send it with `quorate agent message` when some are read',
+        );
     });
 }
 
@@ -53,7 +60,7 @@ export function addMailboxCommand(agent: Command, context: Context): void {
         task,
         text,
       ]);
-      if (dropped > 0) printer.note(`older messages that were dropped unread: ${dropped}`);
+      if (dropped > 0) printer.note(`messages that have expired unread, or found the mailbox full: ${dropped}`);
       if (unread > items.length) printer.note(`more unread messages: ${unread - items.length}`);
       const body = { upTo: items.at(-1)?.number ?? 0 };
       if (read === true) await http.request('POST', `${pathOf('agent', id)}/read`, { body, isRepeatable: true });

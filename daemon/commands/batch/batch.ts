@@ -8,7 +8,7 @@ import { example } from '../../cli/example.ts';
 import { factLines, pairsText, shortPrompt } from '../../cli/facts.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { listChanges } from './changes.ts';
-import { awaitBatch, endedIn, failedIn, failuresText, firstWaitingRow, summaryOf, unreportedText } from './progress.ts';
+import { awaitBatch, endedIn, failedIn, failuresText, firstWaitingRow, summaryOf } from './progress.ts';
 
 /** `batch list`, `changes`, `get`, `wait`, `pause`, `resume`, `budget`. */
 export function addBatchVerbs(batch: Command, context: Context): void {
@@ -74,7 +74,6 @@ async function show(batch: BatchAnswer, session: Session): Promise<void> {
   const facts = factLines([
     ['failures', failuresText(batch)],
     ['waits', row?.waitsFor?.[0]?.detail],
-    ['warning', unreportedText(batch)],
     ['type', batch.type],
     ['queue', batch.queue],
     ['repository', batch.source?.name],

@@ -57,12 +57,6 @@ export function failuresText({ failedAttempts, commonestError: example }: BatchA
   return count(failedAttempts, 'failed attempt') + (example === undefined ? '' : `, most often as in ${example.task}: ${example.error}`);
 }
 
-/** Warns of a unit of the batch's budget that its workers don't report. */
-export function unreportedText({ budget = {}, usage, counts }: BatchAnswer): string | undefined {
-  const unit = Object.keys(budget).find((each) => !Object.keys(usage).some((name) => name.toLowerCase() === each.toLowerCase()));
-  return unit === undefined || counts.succeeded === 0 ? undefined : `no row has reported ${unit}, so the budget doesn't limit the batch`;
-}
-
 const needsOnlyPicks = ({ disputed = 0, counts }: BatchAnswer): boolean => disputed > 0 && disputed === counts.waiting + counts.running;
 
 function disputedText(batch: BatchAnswer): string | undefined {
@@ -86,7 +80,6 @@ export class ProgressLine {
     const { running, cancelled } = batch.counts;
     const cause = batch.commonestError?.cause;
     if (cause !== undefined && this.#causes.add(cause).size <= maxToldCauses) this.tellOnce(`cause ${cause}`, failuresText(batch));
-    this.tellOnce('unreported', unreportedText(batch));
     this.tellOnce('disputed', disputedText(batch));
     const parts = [
       bar(endedIn(batch), batch.total, 20),

@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { isObject } from '../../../src/core/object-of.ts';
+import { allDeadTasks } from '../../../src/tasks/limits.ts';
 import { amounts, share } from '../../cli/amounts.ts';
 import { durationFrom, durationMs, keyword, list, wholeNumber } from '../../cli/arguments.ts';
 import { messageOf, usageError } from '../../cli/errors.ts';
@@ -69,7 +70,7 @@ const groups: Readonly<Record<string, readonly Setting[]>> = {
   'Ended tasks:': [
     ['keep <duration>', 'keepMs', 'time for which ended tasks are kept, other than dead ones (default 7d)', durationFrom('0', '400d')],
     ['history <which>', 'history', 'ended tasks that the history keeps: all, failures or none (default all)', keyword],
-    ['dead-keep <n>', 'dead.keep', 'dead tasks that are kept (default 1000)', wholeNumber(0, 100_000)],
+    ['dead-keep <n>', 'dead.keep', 'keep only so many dead tasks, and remove the oldest (default: all stay)', wholeNumber(0, allDeadTasks)],
     ['dead-for <duration>', 'dead.forMs', 'time for which they are kept (default 7d)', durationFrom('0', '400d')],
   ],
 };

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { queueAnswer, queueDeletionAnswer } from '../../../src/contract/answers/queues.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
+import { allDeadTasks } from '../../../src/tasks/limits.ts';
 import { closedGateSchema } from '../../cli/answers/tasks.ts';
 import { durationText } from '../../cli/arguments.ts';
 import { type Fact, factLines, gateLines, pairsText } from '../../cli/facts.ts';
@@ -105,7 +106,7 @@ export function queueText(queue: Queue): string {
     ['history', queue.history],
     ['aging', agingMs === undefined ? undefined : agingMs === 0 ? 'never' : durationText(agingMs)],
     ['ended', keepMs === undefined ? undefined : `kept for ${durationText(keepMs)}`],
-    ['dead', `keeps ${dead.keep} for ${durationText(dead.forMs)}`],
+    ['dead', `keeps ${dead.keep === allDeadTasks ? 'all' : dead.keep} for ${durationText(dead.forMs)}`],
     ...warnings.map((warning): Fact => ['warning', warning]),
   ];
   return [...factLines(facts), ...gateLines(queue.closed)].join('\n');

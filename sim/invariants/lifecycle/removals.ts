@@ -10,7 +10,8 @@ const endTsOf = ({ stepState }: ModelledTask): number => stepState.last.ts;
 
 /**
  * An ended task stays until a person removes it, its time is over, or it is the oldest of too many. Then it goes,
- * unless another task needs it. Only an idle batch is removed (docs/guide/work.md, "Ended tasks" and "Dead letters").
+ * unless another task needs it. Dead tasks are too many only by their queue's own limit.
+ * Only an idle batch is removed (docs/guide/work.md, "Ended tasks" and "Dead letters").
  */
 export class RemovalsAreDue implements WorkInvariant {
   readonly name = 'removals-are-due';
@@ -82,6 +83,6 @@ export class RemovalsAreDue implements WorkInvariant {
     const dead = all.filter((each) => each.state === 'dead' || each.outcome.end?.state === 'dead');
     if (state !== 'dead') return all.length - dead.length > limits.maxTerminal;
     const { keep } = this.#taskModel.queueModel.queue(queue).settings.dead;
-    return dead.length > limits.maxDead || dead.filter(({ queued }) => queued.queue === queue).length > keep;
+    return dead.filter(({ queued }) => queued.queue === queue).length > keep;
   }
 }

@@ -210,8 +210,12 @@ const flawOfTask = ({ kept }: TaskModel, task: Submission, { queues }: ClusterSt
     when(!kept.has(id) && !others.slice(0, others.indexOf(task)).some((each) => each.task === id), `the predecessor ${id} is not there`),
   );
 
-const lackOfRoom = ({ queueModel }: TaskModel, tasks: readonly Submission[], { limits }: ClusterState): Obstacle =>
-  when(tasks.length > 0 && queueModel.live.size + tasks.length > limits.maxTasks, 'the cluster is full');
+/** Dead tasks beyond their own room take that of unfinished ones. */
+function lackOfRoom(taskModel: TaskModel, tasks: readonly Submission[], { limits }: ClusterState): Obstacle {
+  const dead = [...taskModel.kept.values()].filter((task) => task.state === 'dead' && obstacleToRemoval(taskModel, task) === undefined);
+  const taken = taskModel.queueModel.live.size + Math.max(0, dead.length - limits.maxDead);
+  return when(tasks.length > 0 && taken + tasks.length > limits.maxTasks, 'the cluster is full');
+}
 
 /** @param share the multiple of `maxWaiting` to which they may fill a queue. */
 function obstacleToTasks(taskModel: TaskModel, tasks: readonly Submission[], state: ClusterState, share: number): Obstacle {

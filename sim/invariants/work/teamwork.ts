@@ -82,7 +82,7 @@ function recipientsOf({ agents }: QueueModel, { kind, to, from }: CommandOf<'Sen
   return [...agents].flatMap(([id, { registration }]) => (id !== from && registration.swarms.includes(to) ? [id] : []));
 }
 
-/** Each recipient has a message once, in order, until it has read it or 100 newer ones wait. Drops are counted. */
+/** Each recipient has a message once, in order, until it has read it. Those that find no room are counted. */
 export function messagesWait(): WorkInvariant {
   const mailboxes = new Map<string, { unread: { number: number; text: string }[]; dropped: number }>();
   const mailboxOf = (agent: string) => mailboxes.get(agent) ?? { unread: [], dropped: 0 };
@@ -93,7 +93,7 @@ export function messagesWait(): WorkInvariant {
       last = command;
       return undefined;
     },
-    afterCommand(queueModel, { index }) {
+    afterCommand(queueModel, { index, limits: { maxUnread } }) {
       if (last?.op === 'ReadMessages') {
         const [{ upTo }, { unread, dropped }] = [last, mailboxOf(last.agent)];
         const left = unread.filter(({ number }) => number > upTo);
@@ -102,7 +102,11 @@ export function messagesWait(): WorkInvariant {
         for (const agent of recipientsOf(queueModel, last)) {
           const { unread, dropped } = mailboxOf(agent);
           const more = [...unread, { number: index, text: last.text }];
-          mailboxes.set(agent, { unread: more.slice(-100), dropped: dropped + Number(more.length > 100) });
+          // Before version 10, the oldest one makes room.
+          mailboxes.set(agent, {
+            unread: queueModel.version < 10 ? more.slice(-maxUnread) : more.slice(0, maxUnread),
+            dropped: dropped + Number(more.length > maxUnread),
+          });
         }
       }
       return undefined;

@@ -9,6 +9,7 @@ import { swarmParams } from '../../contract/requests/swarms.ts';
 import { type AgentId, agentId, type LogIndex } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { CommandOf } from '../../state/commands.ts';
+import { maxNamedAgents, type ResultValue } from '../../state/results.ts';
 import { agentNotFound } from '../agent-not-found.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { dateOf } from '../views.ts';
@@ -59,7 +60,7 @@ const sendRoute = (node: NodeService, kind: 'agent' | 'swarm'): Route =>
   route({
     method: 'POST',
     path: kind === 'agent' ? '/v1/agents/:id/messages' : '/v1/swarms/:name/messages',
-    cell: kind === 'agent' ? 'findMailbox' : { all: 'write', sum: ['recipients'] },
+    cell: kind === 'agent' ? 'findMailbox' : { all: 'write', sum: ['recipients', 'full'] },
     needs: 'submit',
     summary: `Send a message to ${kind === 'agent' ? 'an agent' : 'all other agents of a swarm'}; it waits until it is read`,
     params: kind === 'agent' ? idParams : swarmParams,
@@ -71,14 +72,28 @@ const sendRoute = (node: NodeService, kind: 'agent' | 'swarm'): Route =>
       if (by !== undefined) await node.readPoint('linearizable', { signal });
       const to = 'id' in params ? params.id : params.name;
       const command = { op: 'SendMessage', kind, to, from: from === undefined ? undefined : agentId(from), text, task } as const;
-      const { index: number } = resultOf(await submit(command, idempotencyKey));
+      const { index: number, value } = resultOf(await submit(command, idempotencyKey));
       // Thousands of repeats may be answered together, and the swarm may have grown far beyond the limit of a message.
       if (kind === 'swarm') await turn();
-      return { headers: indexHeader(number), body: { number, recipients: kind === 'agent' ? [to] : membersAt(node, command, number) } };
+      return {
+        headers: indexHeader(number),
+        body: { number, ...(kind === 'agent' ? { recipients: [to] } : reachOf(node, command, number, value)) },
+      };
     },
   });
 
-/** The recipients of a swarm's message, also those that have read it since. A command's result must stay small. */
+/** The agents that have got a swarm's message, and those that had no room for it. */
+function reachOf(node: NodeService, command: CommandOf<'SendMessage'>, number: LogIndex, result: ResultValue) {
+  const members = membersAt(node, command, number);
+  if (result.kind !== 'sent') return { recipients: members };
+  // If the result can't name all, an agent counts as reached only while it has the message.
+  const readers = node.state().messages.readersOf(number);
+  const unnamed = result.full.length < maxNamedAgents ? [] : members.filter((agent) => !readers.has(agent));
+  const full = new Set([...result.full, ...unnamed]);
+  return { recipients: members.filter((agent) => !full.has(agent)), full: [...full].toSorted() };
+}
+
+/** The addressees of a swarm's message, also those that have read it since. A command's result must stay small. */
 function membersAt(node: NodeService, { to, from }: CommandOf<'SendMessage'>, number: LogIndex): readonly AgentId[] {
   const { registry, messages } = node.state();
   const earlier = [...registry.inSwarm(to)].filter((agent) => agent !== from && (registry.get(agent)?.generation ?? number) < number);

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { anyAnswer } from '../../contract/answers/general.ts';
 import { partitionAnswer, splitsAnswer } from '../../contract/answers/partition.ts';
 import { healthAnswer, statusAnswer } from '../../contract/answers/status.ts';
-import { historyQuery, noQuery, readyQuery, viewQuery } from '../../contract/requests/general.ts';
+import { historyQuery, noQuery, readyQuery, snapshotQuery, viewQuery } from '../../contract/requests/general.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Chaos } from '../faults.ts';
@@ -138,16 +138,16 @@ function snapshotRoute(node: NodeService, askedTokens: boolean | undefined): Rou
     path: '/v1/snapshot',
     cell: 'own',
     needs: 'admin',
-    summary: 'The whole state at a linearizable point, as a checksummed file',
+    summary: 'The state and the history at a linearizable point, as a checksummed file',
     isStream: true,
-    query: noQuery,
+    query: snapshotQuery,
     answers: { 200: 'application/octet-stream' },
-    async handle({ signal }) {
+    async handle({ query: { history }, signal, by }) {
       if (downloads === maxDownloads)
         throw new QuorateError(failure('overloaded', `this node sends ${maxDownloads} snapshots already, which is the limit; retry later`));
       downloads++;
       const onEnded = (): void => void downloads--;
-      const { index, term, file } = await node.snapshot({ signal, askedTokens }).catch((error: unknown) => {
+      const { index, term, file } = await node.snapshot({ history, askedTokens, signal, by }).catch((error: unknown) => {
         onEnded();
         throw error;
       });

@@ -23,17 +23,17 @@ export interface MailboxRecord {
   /** Oldest first. */
   readonly items: readonly MessageRecord[];
   readonly unread: number;
-  /** Messages that were dropped since the agent last marked any as read. */
+  /** Messages that have expired, or found the mailbox full, since the agent last marked any as read. */
   readonly dropped: number;
 }
 
 const mailboxOf = (agent: string): string => `/v1/agents/${inPath(agent)}/messages`;
 
 export const messageCalls = (via: Requester) => ({
-  /** The message waits in the log until each recipient has read it. */
+  /** The message waits until each recipient has read it. `full` names the agents of a swarm that had no room for it. */
   send: ({ to, ...message }: NewMessage, options: WriteOptions = {}) => {
     const path = 'agent' in to ? mailboxOf(to.agent) : `/v1/swarms/${inPath(to.swarm)}/messages`;
-    return via.send<{ number: number; recipients: string[] }>('POST', path, message, options);
+    return via.send<{ number: number; recipients: string[]; full?: string[] }>('POST', path, message, options);
   },
   /** The unread messages. They stay until `read` is called. */
   list: (agent: string, { limit, ...options }: ReadOptions & { readonly limit?: number | undefined } = {}) =>

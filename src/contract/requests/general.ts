@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { switched } from '../history.ts';
 import { requestParts } from './parts.ts';
 
 const { count, durationText, msOf, consistency, viewed, limit, cursor } = requestParts;
@@ -13,4 +14,5 @@ export const noQuery = z.strictObject({});
 export const emptyBody = z.strictObject({}).optional();
 export const readyQuery = z.strictObject({ verbose: z.string().optional() });
 export const historyQuery = z.strictObject({ consistency: viewed, limit: count(1000).pipe(z.number().min(1)).optional() });
+export const snapshotQuery = z.strictObject({ history: switched.default(true).describe('false leaves the history out') });
 export const pagesQuery = z.strictObject({ consistency, limit, cursor });

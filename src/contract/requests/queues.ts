@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { maxAmount, maxNameLength, maxNoteLength, queueBounds, unitPattern } from '../../state/bounds.ts';
-import { maxUnits } from '../../tasks/limits.ts';
+import { allDeadTasks, maxUnits } from '../../tasks/limits.ts';
 import { historyModes } from '../../tasks/queues.ts';
 import { strategyNames } from '../../tasks/strategies/all.ts';
 import { requestParts } from './parts.ts';
@@ -43,7 +43,7 @@ const settings = someOf({
     openMs: whole(1, queueBounds.breakerMs),
     trialMs: whole(1, queueBounds.breakerMs),
   }),
-  dead: someOf({ keep: whole(0, queueBounds.keep), forMs: whole(0, queueBounds.perMs) }),
+  dead: someOf({ keep: whole(0, allDeadTasks), forMs: whole(0, queueBounds.perMs) }),
   keepMs: whole(0, queueBounds.perMs).describe('how long ended tasks stay, other than dead ones'),
   agingMs: whole(0, queueBounds.perMs).describe('an overtaken task gains one step of priority in this time; 0 for never'),
   history: z.enum(historyModes).describe('the ended tasks that the history keeps'),

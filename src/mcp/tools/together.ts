@@ -9,7 +9,7 @@ import { agentPath, workPath } from '../standing.ts';
 import { counted, mcpTool, toolFields } from '../tool.ts';
 
 const { id } = toolFields;
-const sentSchema = pickFields(sentAnswer, 'number', 'recipients');
+const sentSchema = pickFields(sentAnswer, 'number', 'recipients', 'full');
 
 export const sayTool = mcpTool({
   name: 'say',
@@ -36,8 +36,12 @@ export const sayTool = mcpTool({
       (await send(`/v1/swarms/${segment(to)}`).catch(unless('not_found')));
     if (sent === undefined || (sent.recipients.length === 0 && !swarms.includes(to)))
       throw new QuorateError(failure('not_found', `no agent has the name ${to}, and no colleague is in such a swarm`));
-    const { number, recipients } = sent;
-    return { text: `Message ${number} waits for ${counted(recipients.length, 'colleague')}.`, data: { number, willBeReadBy: recipients } };
+    const { number, recipients, full } = sent;
+    const missed = full === undefined ? '' : ` It did not reach ${counted(full.length, 'colleague')} with a full inbox.`;
+    return {
+      text: `Message ${number} waits for ${counted(recipients.length, 'colleague')}.${missed}`,
+      data: { number, willBeReadBy: recipients, notReached: full },
+    };
   },
 });
 

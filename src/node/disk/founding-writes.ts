@@ -5,15 +5,17 @@ import { configurationOf } from '../../raft/configuration.ts';
 import { genesisChain } from '../../replica/audit/log-chain.ts';
 import { forNewCluster } from '../../state/snapshot/snapshot.ts';
 import type { ClusterState } from '../../state/state.ts';
-import { skipAhead } from '../../state/successor.ts';
+import { type RecoveryMoment, skipAhead } from '../../state/successor.ts';
 import type { RaftStore, SaveBatch } from '../../storage/store.ts';
 import { snapshotChunkBytes } from '../../wire/limits.ts';
 import { encodeSnapshot } from '../../wire/snapshot.ts';
+import type { SavedHistory } from './history-file.ts';
 
 /** A state and its log index, from which a new cluster can continue. */
 export interface SavedState {
   readonly state: ClusterState;
   readonly index: LogIndex;
+  readonly history?: SavedHistory | undefined;
 }
 
 /** A new cluster has its own id, so its terms restart, however high a fault or an attacker drove the old ones. */
@@ -24,10 +26,10 @@ export async function writeFounding(
   store: RaftStore,
   { clusterId, nodeId }: { readonly clusterId: string; readonly nodeId: NodeId },
   { state, index }: SavedState,
-  { earlierRecoveries = 0, chunkBytes = snapshotChunkBytes },
+  recovery: RecoveryMoment,
+  chunkBytes = snapshotChunkBytes,
 ): Promise<void> {
-  let first = index;
-  for (let step = 0; step <= earlierRecoveries; step++) first = skipAhead(state, first);
+  const first = skipAhead(state, index, recovery);
   state.skipTo(first);
   const snapshot = { index: first, term: firstTerm, configuration: configurationOf([nodeId]), chain: genesisChain(nodeHashes, clusterId) };
   const hardState = { currentTerm: firstTerm, votedFor: undefined, commitIndex: snapshot.index, rejoining: 0 };

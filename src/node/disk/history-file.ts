@@ -8,7 +8,7 @@ import { type Block, decodeBlock, encodeBlock } from '../../wire/history-block.t
 import { unpackFields } from '../../wire/history-runs.ts';
 import { maxFrameBytes } from '../../wire/limits.ts';
 import { pack } from '../../wire/pack.ts';
-import { HashedPieces, number32, SnapshotFileError } from './snapshot-file.ts';
+import { HashedPieces, number32, SnapshotFileError } from './hashed-pieces.ts';
 
 /** The snapshot to which a file of the history belongs. */
 export interface HistoryOwner {
@@ -24,11 +24,21 @@ export interface HistoryFileEnd {
   readonly gaps: readonly Gap[];
 }
 
+export interface HistoryContents extends HistoryFileEnd {
+  readonly records: number;
+}
+
+/** The unread bytes of a history's file. */
+export interface SavedHistory {
+  readonly owner: HistoryOwner;
+  readonly source: AsyncIterable<Uint8Array>;
+}
+
 /** Its number rises with every change of the layout. */
 const magic = Buffer.from('QUORHIST1');
 
 /**
- * Writes the history beside a snapshot file. After the magic word, each part follows its length: the owner, the blocks,
+ * Writes the history of a snapshot. After the magic word, each part follows its length: the owner, the blocks,
  * an empty part and the end. The SHA-256 of all that comes last.
  */
 export async function* writeHistoryFile(
@@ -60,7 +70,7 @@ export async function readHistoryFile(
   source: AsyncIterable<Uint8Array>,
   owner: HistoryOwner,
   take?: (block: Block) => Promise<void>,
-): Promise<HistoryFileEnd & { readonly records: number }> {
+): Promise<HistoryContents> {
   const bytes = new HashedPieces(source);
   const part = async (): Promise<Uint8Array> => {
     const length = (await bytes.take(4, 'it is cut off')).readUInt32LE(0);
@@ -78,6 +88,7 @@ export async function readHistoryFile(
       await take?.(block);
     }
     const end = unpackFields(await part());
+    await bytes.checkDigest();
     await bytes.checkEnd();
     const floor = { position: end.number(), ts: end.number(), cause: end.word(floorCauses) };
     return {

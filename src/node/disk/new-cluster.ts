@@ -11,6 +11,7 @@ import { upgradeThis } from '../../state/versions.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { HistoryRecord } from '../../tasks/history-records.ts';
 import { decodeEntry } from '../../wire/commands.ts';
+import { importHistory } from './founding-history.ts';
 import { type SavedState, writeFounding } from './founding-writes.ts';
 import { foundingConfiguration, type Genesis, guardOf } from '../members/genesis.ts';
 import type { Guard } from '../../replica/guarded/guard.ts';
@@ -45,11 +46,11 @@ interface StorePlace {
 }
 
 /**
- * Writes the store of a new cluster's first node, which is its only voter. Members, addresses and tokens of the old
- * cluster are left out, because its nodes don't belong to the new one. The seats of `saved` get new fences.
- * They also lie above those of `earlierRecoveries` clusters that were made since the state was saved.
+ * Writes the store and the history of a new cluster's first node, which is its only voter. Members, addresses and
+ * tokens of the old cluster are left out, because its nodes don't belong to the new one. The seats of `saved` get new
+ * fences. They also lie above those of a chain of `earlierRecoveries` clusters, each made from the one before.
  *
- * @throws StorageError
+ * @throws StorageError; SnapshotFileError if the history is damaged.
  */
 export async function foundStore(
   { dataDir, genesis, nodeId, logger }: StorePlace,
@@ -60,7 +61,9 @@ export async function foundStore(
   const { store, state: found } = await openNodeStore({ dataDir, identity, isAlone: true, nonce: lossNumber, logger });
   try {
     assert(found.snapshot === undefined && found.entries.length === 0, 'a cluster is founded in an empty store');
-    await writeFounding(store, identity, saved, { earlierRecoveries });
+    if (saved.history !== undefined)
+      await importHistory({ dataDir, clusterId: genesis.clusterId }, saved.history.source, saved.history.owner);
+    await writeFounding(store, identity, saved, { unixMs: Date.now(), earlierRecoveries });
   } finally {
     await store.close();
   }

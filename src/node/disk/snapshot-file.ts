@@ -1,4 +1,4 @@
-import { createHash, type Hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { type LogIndex, nodeId, type NodeId, type Term } from '../../core/ids.ts';
 import { isObject } from '../../core/object-of.ts';
 import type { Configuration } from '../../raft/messages.ts';
@@ -9,6 +9,8 @@ import { ClusterState } from '../../state/state.ts';
 import { HistoryTable } from '../../tasks/history-table.ts';
 import { decodeSnapshot } from '../../wire/snapshot.ts';
 import type { SavedState } from './founding-writes.ts';
+import { HashedPieces, number32, SnapshotFileError } from './hashed-pieces.ts';
+import { type HistoryContents, readHistoryFile } from './history-file.ts';
 
 /** The header of a snapshot file. */
 interface SnapshotHeader {
@@ -29,15 +31,9 @@ interface SnapshotHeader {
   readonly askedTokens?: boolean | undefined;
 }
 
-/** The file is not a snapshot, incomplete or corrupt. `message` is a short phrase about the file. */
-export class SnapshotFileError extends Error {
-  override readonly name = 'SnapshotFileError';
-}
-
 const magic = Buffer.from('QUORSNAP');
-/** Rises with every change of the layout. */
-const formatVersion = 1;
-const digestBytes = 32;
+/** The numbers of the layouts. In the second, the file of the history follows that of the state. */
+const formats = { state: 1, withHistory: 2 };
 /** Limit of the header's bytes. A header names some hundred nodes at most. */
 const maxHeaderBytes = 1024 * 1024;
 /** Limit of a chunk's bytes: a chunk and one more record. */
@@ -46,14 +42,16 @@ const maxChunkBytes = 8 * 1024 * 1024;
 /**
  * Writes a snapshot file, piece by piece. It has the magic word, the format and the header's length (32 bits each,
  * little-endian), the header as JSON, each chunk after its length, and the SHA-256 of all that.
+ * `history` is called after the last chunk.
  */
 export async function* writeSnapshotFile(
   header: SnapshotHeader,
   chunks: AsyncIterable<Uint8Array>,
+  history?: () => AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const hash = createHash('sha256');
   const text = new TextEncoder().encode(JSON.stringify(header));
-  const start = Buffer.concat([magic, number32(formatVersion), number32(text.length), text]);
+  const start = Buffer.concat([magic, number32(history === undefined ? formats.state : formats.withHistory), number32(text.length), text]);
   hash.update(start);
   yield start;
   for await (const chunk of chunks) {
@@ -62,6 +60,14 @@ export async function* writeSnapshotFile(
     yield piece;
   }
   yield hash.digest();
+  if (history !== undefined) yield* history();
+}
+
+interface OpenedFile {
+  readonly header: SnapshotHeader;
+  readonly chunks: AsyncGenerator<Uint8Array, void, undefined>;
+  /** The file of the history, if it follows. It can be read after the chunks. */
+  readonly history: AsyncIterable<Uint8Array> | undefined;
 }
 
 /**
@@ -70,33 +76,34 @@ export async function* writeSnapshotFile(
  *
  * @throws SnapshotFileError also from `chunks`.
  */
-async function readSnapshotFile(
-  source: AsyncIterable<Uint8Array>,
-): Promise<{ readonly header: SnapshotHeader; readonly chunks: AsyncGenerator<Uint8Array, void, undefined> }> {
+async function readSnapshotFile(source: AsyncIterable<Uint8Array>): Promise<OpenedFile> {
   const bytes = new HashedPieces(source);
   const foreign = 'it is not a Quorate snapshot';
   const start = await bytes.take(magic.length + 8, foreign);
   if (!start.subarray(0, magic.length).equals(magic)) throw new SnapshotFileError(foreign);
   const format = start.readUInt32LE(magic.length);
-  if (format !== formatVersion) throw new SnapshotFileError(`it has format ${format}, but this release reads format ${formatVersion}`);
+  if (format !== formats.state && format !== formats.withHistory)
+    throw new SnapshotFileError(`it has format ${format}, but this release reads formats 1 and 2`);
   const length = start.readUInt32LE(magic.length + 4);
   if (length > maxHeaderBytes) throw new SnapshotFileError('its header is damaged');
   const header = parseHeader((await bytes.take(length, 'its header is cut off')).toString('utf8'));
-  return { header, chunks: readChunks(bytes, header.chunks) };
+  const history = format === formats.withHistory ? bytes.rest() : undefined;
+  return { header, chunks: readChunks(bytes, header.chunks, history === undefined), history };
 }
 
 /** Reads only the header, without the checksum. @throws SnapshotFileError */
 export const readSnapshotHeader = async (source: AsyncIterable<Uint8Array>): Promise<SnapshotHeader> =>
   (await readSnapshotFile(source)).header;
 
-async function* readChunks(bytes: HashedPieces, chunks: number): AsyncGenerator<Uint8Array, void, undefined> {
+async function* readChunks(bytes: HashedPieces, chunks: number, areLast: boolean): AsyncGenerator<Uint8Array, void, undefined> {
   for (let chunk = 0; chunk < chunks; chunk++) {
     const missing = `it ends after ${chunk} of ${chunks} chunks`;
     const length = (await bytes.take(4, missing)).readUInt32LE(0);
     if (length > maxChunkBytes) throw new SnapshotFileError(`chunk ${chunk} is damaged`);
     yield await bytes.take(length, missing);
   }
-  await bytes.checkEnd();
+  await bytes.checkDigest();
+  if (areLast) await bytes.checkEnd();
 }
 
 function parseHeader(text: string): SnapshotHeader {
@@ -130,53 +137,6 @@ function isHeader(value: unknown): value is SnapshotHeader {
   );
 }
 
-export function number32(value: number): Uint8Array {
-  const bytes = Buffer.alloc(4);
-  bytes.writeUInt32LE(value);
-  return bytes;
-}
-
-/** Reads pieces of given lengths from a stream and hashes them. */
-export class HashedPieces {
-  readonly #hash: Hash = createHash('sha256');
-  readonly #source: AsyncIterator<Uint8Array>;
-  #rest: Uint8Array = new Uint8Array();
-  #hasEnded = false;
-
-  constructor(source: AsyncIterable<Uint8Array>) {
-    this.#source = source[Symbol.asyncIterator]();
-  }
-
-  async take(length: number, missing: string): Promise<Buffer> {
-    const taken = Buffer.alloc(length);
-    for (let at = 0; at < length;) {
-      if (this.#rest.length === 0) await this.#pull();
-      if (this.#hasEnded) throw new SnapshotFileError(missing);
-      const some = this.#rest.subarray(0, length - at);
-      taken.set(some, at);
-      this.#rest = this.#rest.subarray(some.length);
-      at += some.length;
-    }
-    this.#hash.update(taken);
-    return taken;
-  }
-
-  /** @throws SnapshotFileError unless the rest is the SHA-256 of everything read so far. */
-  async checkEnd(): Promise<void> {
-    const digest = this.#hash.copy().digest();
-    if (!(await this.take(digestBytes, 'its checksum is cut off')).equals(digest))
-      throw new SnapshotFileError('its checksum does not match its content');
-    while (this.#rest.length === 0 && !this.#hasEnded) await this.#pull();
-    if (!this.#hasEnded) throw new SnapshotFileError('it has data after its end');
-  }
-
-  async #pull(): Promise<void> {
-    const next = await this.#source.next();
-    if (next.done === true) this.#hasEnded = true;
-    else this.#rest = next.value;
-  }
-}
-
 export interface SnapshotContents {
   readonly header: SnapshotHeader;
   /** Number of records of each kind: keys, tasks, agents, … */
@@ -188,6 +148,8 @@ export interface SnapshotContents {
   readonly stateHash: string;
   /** The number of records that the log had made for the history. */
   readonly historyTo: number;
+  /** Undefined if the file has only the state. */
+  readonly history: HistoryContents | undefined;
 }
 
 /** Records that are not part of the state: a snapshot's first and last, the rest of a session, and counters. */
@@ -197,25 +159,40 @@ const framing: ReadonlySet<string> = new Set(['state', 'end', 'results', 'histor
 export async function inspectSnapshot(source: AsyncIterable<Uint8Array>): Promise<SnapshotContents> {
   const counts: Record<string, number> = { key: 0, task: 0, agent: 0, session: 0 };
   const hash = createHash('sha256');
-  const history = new HistoryTable();
-  const header = await eachRecord(source, (record) => {
-    if (record[0] === 'history') readHistoryTable(history, 'history', new RecordFields(record.slice(1)));
+  let historyTo = 0;
+  const { header, history: rest } = await eachRecord(source, (record) => {
+    historyTo = historyEndIn(record) ?? historyTo;
     hash.update(lineOf(record));
     const kind = record[0] === 'sibling' ? 'task' : String(record[0]);
     if (!framing.has(kind)) counts[kind] = (counts[kind] ?? 0) + 1;
   });
-  return { header, counts, stateHash: hash.digest('hex'), historyTo: history.to };
+  const history = rest && (await readHistoryFile(rest, { ...header, to: historyTo }));
+  return { header, counts, stateHash: hash.digest('hex'), historyTo, history };
 }
 
-/** Loads the state from a snapshot file, to found a new cluster with it. @throws SnapshotFileError */
+/** The position at which the history ends, if this record tells it. */
+export function historyEndIn(record: SnapshotRecord): number | undefined {
+  if (record[0] !== 'history') return undefined;
+  const history = new HistoryTable();
+  readHistoryTable(history, 'history', new RecordFields(record.slice(1)));
+  return history.to;
+}
+
+/**
+ * Loads the state from a snapshot file, to found a new cluster with it. The history stays in `source` until
+ * `foundStore` reads it, because it may exceed the memory.
+ *
+ * @throws SnapshotFileError
+ */
 export async function loadSnapshot(source: AsyncIterable<Uint8Array>): Promise<SavedState & { readonly header: SnapshotHeader }> {
   const restoring = ClusterState.restoring();
-  const header = await eachRecord(source, (record) => restoring.take(record));
-  return { header, state: restoring.finish(), index: header.index };
+  const { header, history } = await eachRecord(source, (record) => restoring.take(record));
+  const state = restoring.finish();
+  return { header, state, index: header.index, history: history && { owner: { ...header, to: state.history.to }, source: history } };
 }
 
-async function eachRecord(source: AsyncIterable<Uint8Array>, take: (record: SnapshotRecord) => void): Promise<SnapshotHeader> {
-  const { header, chunks } = await readSnapshotFile(source);
+async function eachRecord(source: AsyncIterable<Uint8Array>, take: (record: SnapshotRecord) => void): Promise<Omit<OpenedFile, 'chunks'>> {
+  const { chunks, ...file } = await readSnapshotFile(source);
   try {
     for await (const chunk of chunks) for (const record of decodeSnapshot([chunk])) take(record);
   } catch (error) {
@@ -223,5 +200,5 @@ async function eachRecord(source: AsyncIterable<Uint8Array>, take: (record: Snap
     if (error instanceof RangeError || error instanceof TypeError) throw new SnapshotFileError(`its content is damaged (${error.message})`);
     throw error;
   }
-  return header;
+  return file;
 }

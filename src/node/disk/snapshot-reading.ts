@@ -70,13 +70,17 @@ const noRecords = new Uint8Array(4);
 
 /**
  * The same chunks of a snapshot, without secrets. Clients can download the state without a vote, and may keep their
- * copies unprotected.
+ * copies unprotected. `see` gets each record.
  */
-export async function* withoutSecrets(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+export async function* withoutSecrets(
+  chunks: AsyncIterable<Uint8Array>,
+  see?: (record: SnapshotRecord) => void,
+): AsyncGenerator<Uint8Array, void, undefined> {
   let leftOut = 0;
   for await (const chunk of chunks) {
     const records: SnapshotRecord[] = [];
     for (const record of decodeSnapshot([chunk])) {
+      see?.(record);
       if (tellsSecret(record)) leftOut++;
       // The last record counts those before it.
       else records.push(record[0] === 'end' ? ['end', Number(record[1]) - leftOut] : record);

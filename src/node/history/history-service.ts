@@ -21,6 +21,8 @@ interface HistoryServiceParts {
   readonly nameOf: (node: NodeId) => string | undefined;
 }
 
+type FileOf = Parameters<NodeHistory['file']>[0];
+
 /** Offers a node's history to its routes, as promises. */
 export class HistoryService implements NodeHistory {
   readonly #parts: HistoryServiceParts;
@@ -61,13 +63,24 @@ export class HistoryService implements NodeHistory {
     return { ...this.status(), movedAside };
   }
 
-  async file({ index, to }: Parameters<NodeHistory['file']>[0], bounds: TokenBounds = {}): Promise<AsyncIterable<Uint8Array>> {
-    const { replica, clusterId } = this.#parts;
+  async file(snapshot: FileOf, bounds: TokenBounds = {}): Promise<AsyncIterable<Uint8Array>> {
+    const { to } = this.#parts.replica.state.history;
+    if (snapshot.to > to) throw new QuorateError(failure('invalid_argument', `query to: the history ends at ${to}`));
+    return (await this.fileWriter(snapshot.to, bounds))(snapshot);
+  }
+
+  /**
+   * Returns a function that writes the file of a snapshot whose history ends at `end` or before.
+   *
+   * @throws QuorateError if another node has more of the history. A download that has begun could no longer say so.
+   */
+  async fileWriter(end: number, bounds: TokenBounds): Promise<(snapshot: FileOf) => AsyncIterable<Uint8Array>> {
+    const { clusterId } = this.#parts;
     const { covered, gaps } = await this.report(bounds);
-    if (to > replica.state.history.to)
-      throw new QuorateError(failure('invalid_argument', `query to: the history ends at ${replica.state.history.to}`));
-    const before = await this.#unlessHeld({ gaps: gaps.filter(({ from }) => from < to) });
-    return writeHistoryFile({ clusterId, index, to }, this.#blocksIn(overlapsOf(covered, [{ from: 0, to }]), before.gaps));
+    const gapsBefore = (to: number) => gaps.filter(({ from }) => from < to);
+    await this.#unlessHeld({ gaps: gapsBefore(end) });
+    return ({ index, to }) =>
+      writeHistoryFile({ clusterId, index, to }, this.#blocksIn(overlapsOf(covered, [{ from: 0, to }]), gapsBefore(to)));
   }
 
   /** The newest first, because the floor may rise meanwhile. */

@@ -27,7 +27,9 @@ export const putBatchBudget = command({
     const kept = Object.entries(batch.budget?.limits ?? {}).filter(([old]) => !Object.keys(budget).some((unit) => isSameUnit(unit, old)));
     const limits = [...kept, ...Object.entries(budget)];
     if (limits.length > maxUnits) return refused('too_large', `the budget would have ${limits.length} units; the limit is ${maxUnits}`);
-    batches.put({ ...batch, budget: { ...(batch.budget ?? newBudget({})), limits: Object.fromEntries(limits) } });
+    // After a row without a cost, the next one runs alone, as the first did.
+    const learned = batch.budget === undefined || batch.budget.unreported !== undefined ? newBudget({}) : batch.budget;
+    batches.put({ ...batch, budget: { ...learned, limits: Object.fromEntries(limits) } });
     return done;
   },
 });

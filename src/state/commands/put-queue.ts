@@ -2,7 +2,7 @@ import { isObject, objectOf } from '../../core/object-of.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { isSameRate, underRate } from '../../tasks/bucket.ts';
 import { periodEndTs } from '../../tasks/gates/budget.ts';
-import { newQueue, type QueueSettings } from '../../tasks/queues.ts';
+import { defaultSettingsIn, newQueue, type QueueSettings } from '../../tasks/queues.ts';
 import { emitQueue } from '../../tasks/task-apply-context.ts';
 import { noteFill } from '../../tasks/transitions.ts';
 import { isSameUnit } from '../../tasks/usage.ts';
@@ -11,7 +11,7 @@ import { command } from '../command.ts';
 import { flag, Flaw, name, optional, plain, text } from '../field.ts';
 import { json, patched } from '../json-field.ts';
 import { done, refused } from '../apply-context.ts';
-import { settingsField } from '../work-fields.ts';
+import { earlierSettingsField, settingsField } from '../work-fields.ts';
 
 /** Enough to pause a queue or to change its limits. */
 const maxShortPatch = 200;
@@ -38,7 +38,7 @@ export const putQueue = command({
   check: 'none',
   apply(context, { queue: id, patch, paused, who, reason }) {
     const { queues, limits, ts, by } = context;
-    const queue = queues.get(id) ?? newQueue(id);
+    const queue = queues.get(id) ?? newQueue(id, defaultSettingsIn(context.version));
     if (!queues.has(id) && queues.size >= limits.maxQueues)
       return refused('overloaded', `there are ${limits.maxQueues} queues; delete some`);
     const settings = settingsAfter(queue.settings, patch, context.version);
@@ -88,10 +88,8 @@ function inKnownUnits(changes: Readonly<Record<string, unknown>>, before: QueueS
 function settingsAfter(before: QueueSettings, patch: string, version: number): QueueSettings | Flaw {
   const changes = patchField.read([patch], 0);
   if (changes instanceof Flaw) return changes;
-  const settings = settingsField.read(
-    [patched(before, version < versionWith.caselessUnits ? changes : inKnownUnits(changes, before), 5)],
-    0,
-  );
+  const field = version < versionWith.deadTasksStay ? earlierSettingsField : settingsField;
+  const settings = field.read([patched(before, version < versionWith.caselessUnits ? changes : inKnownUnits(changes, before), 5)], 0);
   if (settings instanceof Flaw) return settings;
   const { intake, budget } = settings;
   return {

@@ -33,7 +33,7 @@ export const putTaskBudget = command({
     const unknown = Object.keys(budget).find((unit) => !Object.hasOwn(before, unit));
     if (unknown !== undefined)
       return refused('invalid_argument', `the budget of task ${id} has ${Object.keys(before).join(', ')}, and not ${unknown}`);
-    tasks.move(task, { extras: { ...task.extras, budget: { ...before, ...budget } } });
+    tasks.move(task, { extras: { ...task.extras, budget: { ...before, ...budget }, unreported: undefined } });
     for (const member of tasks.families.membersOf(task))
       if (member.state === 'blocked' && !isBlocked(context, member)) become(context, member, 'pending', {}, 'budget_raised');
     return taskAccepted(task);

@@ -1,9 +1,11 @@
 import { versionWith } from '../../core/state-rules.ts';
 import { done, type ApplyContext } from '../apply-context.ts';
+import { allDeadTasks } from '../../tasks/limits.ts';
+import { earlierSettings } from '../../tasks/queues.ts';
 import { fillSeat } from '../../tasks/seating.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
-import { queueBounds } from '../bounds.ts';
+import { earlierMaxKeep } from '../bounds.ts';
 import { command } from '../command.ts';
 import { type Field, Flaw, whole } from '../field.ts';
 import { beginForgettingAgents } from '../lapses.ts';
@@ -52,6 +54,7 @@ export const setStateVersion = command({
     if (reaches(versionWith.exactPathOverlap)) for (const reservation of context.reservations.all()) context.reservations.put(reservation);
     if (reaches(versionWith.history)) context.history.beginAt(context.index);
     if (reaches(versionWith.forgottenAgents)) beginForgettingAgents(context);
+    if (reaches(versionWith.deadTasksStay)) beginKeepingDeadTasks(context);
     return done;
   },
 });
@@ -62,5 +65,13 @@ function beginQueues(context: ApplyContext): void {
   const queue = context.queues.of({ queue: defaultQueue });
   const { dead } = queue.settings;
   if (context.tasks.dead.size > dead.keep)
-    queue.settings = { ...queue.settings, dead: { ...dead, keep: Math.min(context.tasks.dead.size, queueBounds.keep) } };
+    queue.settings = { ...queue.settings, dead: { ...dead, keep: Math.min(context.tasks.dead.size, earlierMaxKeep) } };
+}
+
+/** Gives the new default to each queue that has the old one. */
+function beginKeepingDeadTasks({ queues }: ApplyContext): void {
+  for (const queue of queues.values()) {
+    const { dead } = queue.settings;
+    if (dead.keep === earlierSettings.dead.keep) queue.settings = { ...queue.settings, dead: { ...dead, keep: allDeadTasks } };
+  }
 }

@@ -1,5 +1,5 @@
 import { taskId } from '../../core/ids.ts';
-import type { BatchInput, RowCounts, StoredBatch } from '../../tasks/batches.ts';
+import type { BatchBudget, BatchInput, RowCounts, StoredBatch } from '../../tasks/batches.ts';
 import { asAmounts, asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
 import { orderedSource, storedSourceField } from '../source-fields.ts';
 
@@ -20,7 +20,7 @@ export const writeBatch = ({ input, counts, budget, failures, ...batch }: Stored
   batch.createdTs,
   batch.changedTs,
   ...trimmed([
-    budget === undefined ? null : [Object.entries(budget.limits), budget.peak === undefined ? null : [...budget.peak], budget.pricedKinds],
+    budget === undefined ? null : writeBudget(budget),
     failures === undefined ? null : [failures.attempts, failures.lastTasks],
     batch.source === undefined ? null : JSON.stringify(orderedSource(batch.source)),
     batch.notified ?? null,
@@ -48,6 +48,7 @@ export const readBatch = (fields: RecordFields): StoredBatch => ({
     limits: Object.fromEntries(asAmounts(budget)),
     peak: budget.maybe(asAmounts),
     pricedKinds: budget.texts(),
+    unreported: budget.maybe(asText),
   })),
   failures: fields.within((failures) => ({ attempts: failures.number(), lastTasks: failures.texts().map(taskId) })),
   source: fields.maybe((source) => source.field(storedSourceField)),
@@ -55,6 +56,13 @@ export const readBatch = (fields: RecordFields): StoredBatch => ({
   hasAgreements: fields.maybe(() => fields.boolean()) ?? false,
   models: fields.maybe(() => fields.texts()),
 });
+
+const writeBudget = ({ limits, peak, pricedKinds, unreported }: BatchBudget): SnapshotRecord => [
+  Object.entries(limits),
+  peak === undefined ? null : [...peak],
+  pricedKinds,
+  ...trimmed([unreported ?? null]),
+];
 
 const writeInput = ({ instructions, ...input }: BatchInput): SnapshotRecord => [
   input.terms,

@@ -159,6 +159,8 @@ function writeValue(value: ResultValue): readonly SnapshotValue[] {
       return [value.kind, value.next];
     case 'task':
       return [value.kind, value.task, value.state, value.created];
+    case 'sent':
+      return [value.kind, value.full];
     case 'decision':
       return [value.kind, value.index];
     case 'batch':
@@ -175,7 +177,7 @@ export function readStoredResult(fields: RecordFields): CommandResult {
 }
 
 function readValue(fields: RecordFields): ResultValue {
-  const kind = fields.word(['session', 'key', 'agent', 'ticket', 'saved', 'task', 'decision', 'batch', 'none']);
+  const kind = fields.word(['session', 'key', 'agent', 'ticket', 'saved', 'task', 'sent', 'decision', 'batch', 'none']);
   switch (kind) {
     case 'session':
       return { kind, session: fields.number() };
@@ -189,6 +191,8 @@ function readValue(fields: RecordFields): ResultValue {
       return { kind, next: fields.word(movesAfterSave) };
     case 'task':
       return { kind, task: taskId(fields.text()), state: fields.taskState(), created: fields.boolean() };
+    case 'sent':
+      return { kind, full: fields.texts().map(agentId) };
     case 'decision':
       return { kind, index: fields.number() };
     case 'batch':

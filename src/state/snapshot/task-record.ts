@@ -247,6 +247,7 @@ function writeFamily({
   winner,
   agreed,
   pickedBy,
+  unreported,
 }: TaskExtras): SnapshotRecord | null {
   const link = parent === undefined ? null : [parent.id, parent.level, parent.payer ?? null, parent.batch ?? null];
   const fields = trimmed([
@@ -259,6 +260,7 @@ function writeFamily({
     winner ?? null,
     agreed?.map(({ capability, agent }) => [capability, agent]) ?? null,
     pickedBy ?? null,
+    unreported ?? null,
   ]);
   return fields.length === 0 ? null : fields;
 }
@@ -278,6 +280,7 @@ const readFamily = (fields: RecordFields): TaskExtras => ({
   winner: fields.maybe(() => taskId(fields.text())),
   agreed: fields.maybe(() => fields.each((one) => ({ capability: one.text(), agent: asAgent(one) }))),
   pickedBy: fields.maybe(asText),
+  unreported: fields.maybe(asText),
 });
 
 const readBackoff = (fields: RecordFields): StoredTask['backoff'] => ({

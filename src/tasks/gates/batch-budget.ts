@@ -1,9 +1,9 @@
 import { defined } from '../../core/assert.ts';
 import { taskArgument } from '../../core/ids.ts';
-import { amountIn, isFreeOfCharge, isUnpricedChild, type StoredBatch } from '../batches.ts';
+import { amountIn, type BatchBudget, isFreeOfCharge, isUnpricedChild, type StoredBatch } from '../batches.ts';
 import { raceOf } from '../races.ts';
 import { type Amounts, millionthsOf, type Task } from '../task.ts';
-import type { GateReason, GateTables, TaskGate } from './gate.ts';
+import { type GateReason, type GateTables, type TaskGate, unreportedText } from './gate.ts';
 
 type Tables = Pick<GateTables, 'tasks' | 'batches'>;
 
@@ -14,22 +14,32 @@ export const batchBudgetGate: TaskGate = {
   why({ batches }, task) {
     const batch = defined(batches.owning(task), 'only a batch closes this gate');
     const detail =
-      batch.budget?.peak === undefined || isUnpricedChild(batch.budget, task)
+      batch.budget === undefined || !hasPeak(batch.budget) || isUnpricedChild(batch.budget, task)
         ? `batch ${batch.id} has a budget, and waits to see what the first such task costs`
         : `batch ${batch.id} reserves the rest of its budget for its running tasks`;
     return exhaustionOf(batch) ?? { detail };
   },
 };
 
-/** Says which unit of the batch's budget is used up, if one is. */
+const hasPeak = ({ limits, peak }: BatchBudget): boolean => Object.keys(limits).every((unit) => peak?.has(unit));
+
+/** Says which unit of the batch's budget is used up, or can't be counted. */
 export function exhaustionOf(batch: StoredBatch | undefined): GateReason | undefined {
   if (batch?.budget === undefined) return undefined;
   const [unit, limit] = Object.entries(batch.budget.limits).find(([name, most]) => amountIn(batch.usage, name) >= millionthsOf(most)) ?? [];
-  if (unit === undefined) return undefined;
+  if (unit === undefined) return lackOfReport(batch.id, batch.budget);
   const spent = amountIn(batch.usage, unit) / 1e6;
   return {
     detail: `batch ${batch.id} spent ${spent} of ${limit} ${unit}`,
     next: `quorate batch budget ${taskArgument(batch.id)} ${unit}=${Math.max(1, Math.ceil(2 * spent))}`,
+  };
+}
+
+function lackOfReport(id: string, { limits, unreported }: BatchBudget): GateReason | undefined {
+  if (unreported === undefined) return undefined;
+  return {
+    detail: `a row of batch ${id} ${unreportedText(unreported)}`,
+    next: `quorate batch budget ${taskArgument(id)} ${unreported}=${limits[unreported]}`,
   };
 }
 

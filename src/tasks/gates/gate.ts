@@ -67,3 +67,7 @@ const maxNamed = 3;
 
 export const firstOf = <Item>(items: readonly Item[], textOf: (item: Item) => string): string =>
   items.slice(0, maxNamed).map(textOf).join(', ') + (items.length > maxNamed ? ` and ${items.length - maxNamed} more` : '');
+
+/** The end of a sentence about a task whose cost is unknown. */
+export const unreportedText = (unit: string): string =>
+  `succeeded without reporting ${unit}, so the budget can't count it; make the worker report ${unit}${unit.toLowerCase() === 'usd' ? ' (a model needs --price)' : ''}, and then set the budget again`;

@@ -132,11 +132,30 @@ describe('daemon: the signatures of a promotion', () => {
 });
 
 describe('state: the fences of a recovered cluster', () => {
+  const ts = Date.UTC(2027, 0);
+  const firstAfter = (index: number, savedTs: number, unixMs: number): number =>
+    skipAhead({ seats: new Seats(), ts: savedTs }, index, { unixMs });
+
+  it('are higher after the later of two restores, whichever backups of a cluster they use', () => {
+    const hourMs = 3_600_000;
+    for (const founded of [0, 1e12, firstAfter(500, ts - hourMs, ts)]) {
+      const old = { index: founded + 100, ts: ts + hourMs };
+      const recent = { index: founded + 5_000_000, ts: ts + 2 * hourMs };
+
+      const firsts = [old, old, recent, old, recent].map((saved, second) =>
+        firstAfter(saved.index, saved.ts, ts + 3 * hourMs + 1000 * second),
+      );
+
+      expect(firsts.slice(1).map((first, at) => first - (firsts[at] ?? 0))).to.deep.equal([10_000, 10_000, 10_000, 10_000]);
+      expect(firsts[0]).to.be.at.least(recent.index + 1e12);
+    }
+  });
+
   it('rise and stay exact, however often it is recovered', () => {
     const firsts = [2 ** 36 - 1];
-    while (firsts.length < 20) firsts.push(skipAhead({ seats: new Seats() }, firsts.at(-1) ?? 0));
+    while (firsts.length < 20) firsts.push(firstAfter(firsts.at(-1) ?? 0, ts, ts));
 
-    expect(firsts[7]).to.equal(2 ** 36 - 1 + 7e12);
+    for (let at = 1; at <= 7; at++) expect((firsts[at] ?? 0) - (firsts[at - 1] ?? 0)).to.be.at.least(1e12);
     for (const index of firsts) {
       const last = fenceOf(index, maxAssignmentsPerCommand - 1);
       expect(fenceOf(index + 1, 0)).to.be.within(last + 1, Number.MAX_SAFE_INTEGER);

@@ -129,13 +129,15 @@ describe('end to end: the history', function () {
   it('is not restored from a file that is missing, damaged or of another snapshot', async () => {
     await run('snapshot', 'save', pathOf('own'), '--history');
     await putKey(cluster.endpoints[0], 'later', '');
-    await run('snapshot', 'save', pathOf('other'));
+    await run('snapshot', 'save', pathOf('other'), '--no-history');
 
     expect((await restore('refused', 'other', '--history')).stderr).to.contain("other.history can't be read");
     copyFileSync(pathOf('own.history'), pathOf('other.history'));
     expect((await restore('refused', 'other')).stderr).to.contain('belongs to another snapshot');
     writeFileSync(pathOf('own.history'), readFileSync(pathOf('own.history'), 'latin1').replace('<a 9>', '<A 9>'), 'latin1');
     expect((await restore('refused', 'own')).stderr).to.contain('checksum does not match');
+    writeFileSync(pathOf('cut'), readFileSync(pathOf('first')).subarray(0, -1000));
+    expect((await restore('refused', 'cut')).stderr).to.contain('it is cut off');
   });
 
   it('outlasts a promotion, with the records that were only in the log', async () => {

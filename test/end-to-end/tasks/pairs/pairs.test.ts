@@ -273,7 +273,7 @@ describe('end to end: pairs of features', function () {
       for (const feature of features) jobs.set(feature, [new Job(admin, feature, 'ended'), new Job(admin, feature, 'begun')]);
       await Promise.all([...jobs.values()].flatMap(([ended, begun]) => [ended.submit().then(() => ended.settle()), begun.begin()]));
       await stage.dismiss();
-      await admin.type(`snapshot save ${stage.path('whole.snap')} --history`);
+      await admin.type(`snapshot save ${stage.path('whole.snap')}`);
       const user = await stage.restored(stage.path('whole.snap'));
       for (const job of [...jobs.values()].flat()) Object.assign(job, { user }).steer();
       await stage.hire(user);
@@ -284,10 +284,9 @@ describe('end to end: pairs of features', function () {
     });
 
     it('a backup without the history says all that it leaves out', async () => {
-      const { out, err } = await admin.try(`snapshot save ${stage.path('bare.snap')}`);
+      const { out } = await admin.try(`snapshot save ${stage.path('bare.snap')} --no-history`);
 
       expect(out).to.match(/left out +secrets, history .*diffs, transcripts, files.*\nnot restored +tokens/);
-      expect(err).to.contain('--history');
       const inspected = await admin.try(`snapshot inspect ${stage.path('bare.snap')} -o json`);
       expect(JSON.parse(inspected.out)).to.deep.include({ leftOut: ['secrets'], historyLeftOut: true });
     });
