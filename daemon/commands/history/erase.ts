@@ -6,7 +6,7 @@ import { maxErasedAtOnce } from '../../../src/tasks/history-table.ts';
 import { defaultLimits } from '../../../src/tasks/limits.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
-import { CliError, usageError } from '../../cli/errors.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { HistoryPages } from '../../cli/history-pages.ts';
 import { ApiError } from '../../cli/http.ts';
@@ -30,10 +30,11 @@ export function addErase(history: Command, context: Context): void {
       if (named.length === 0 && yes !== true) throw usageError(`this would erase ${count(ids.length, 'task')}: ${few(ids)}`, 'add --yes');
       const unknown = await unknownAmong(named, session);
       await eraseAll(ids, session);
-      if (unknown.length > 0) session.printer.note(`Nothing was found of ${few(unknown)}; an erasure needs the whole id`);
       const erased = ids.length - unknown.length;
       session.printer.value({ erased }, () => `erased all records of ${count(erased, 'id')}`);
       pages.failOnGaps();
+      if (unknown.length > 0)
+        throw new CliError(exitCodes.notFound, `nothing was found of ${few(unknown)}`, 'an erasure needs the whole id');
     });
 }
 

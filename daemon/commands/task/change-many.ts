@@ -81,9 +81,14 @@ export async function retryMany(selection: Selection, states: readonly FailedSta
   const counts = batchSchema.safeParse(answer).data?.counts;
   if (counts === undefined) return;
   const left = states.reduce((sum, state) => sum + counts[state], -retried);
-  if (left > 0) printer.note(`${count(left, 'more row')} had failed, and may be missing from the history; see \`quorate task results\``);
   if (counts.cancelled > 0 && !states.includes('cancelled'))
     printer.note(`--state cancelled requeues its ${count(counts.cancelled, 'cancelled task')}`);
+  if (left > 0)
+    throw new CliError(
+      exitCodes.error,
+      `${count(left, 'more row')} had failed, and may be missing from the history`,
+      'see `quorate task results`',
+    );
 }
 
 /** Retries a failed row that only the history has, which its batch can bring back. Returns the task. */

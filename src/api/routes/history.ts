@@ -18,9 +18,11 @@ import { hasInstructions, type Instructions, instructionsLength } from '../../co
 import type { EndScan, EndVisitor, RecordVisitor } from '../../history/queries.ts';
 import { positionsIn } from '../../history/stretches.ts';
 import type { NodeService, TokenBounds } from '../../node/service.ts';
+import type { CommandOf } from '../../state/commands.ts';
 import { attemptIn, type HistoryRecord } from '../../tasks/history-records.ts';
+import { maxErasedAtOnce } from '../../tasks/history-table.ts';
 import { instructionsOf } from '../../tasks/instructions.ts';
-import { errorLength, needsLength, type Task } from '../../tasks/task.ts';
+import { errorLength, isTerminal, needsLength, type Task } from '../../tasks/task.ts';
 import { absenceOfTask } from '../find-task.ts';
 import { attemptView, endView, gapsView, wholeEndView } from '../history-views.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
@@ -92,8 +94,13 @@ export const historyRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: eraseBody,
     answers: { 200: erasedAnswer },
-    handle: async ({ body, idempotencyKey, submit }) => {
+    handle: async ({ body, idempotencyKey, submit, read, signal, by }) => {
       const ids = [...new Set(body.ids)].map((id) => ({ task: taskId(id) }));
+      await read('linearizable');
+      // They come first, because only the records of their races name them.
+      const runners = await runnersAmong(node, ids, { signal, by });
+      for (let at = 0; at < runners.length; at += maxErasedAtOnce)
+        resultOf(await submit({ op: 'EraseTasks', ids: runners.slice(at, at + maxErasedAtOnce) }));
       const { index } = resultOf(await submit({ op: 'EraseTasks', ids }, idempotencyKey));
       return { headers: indexHeader(index), body: { erased: ids.length, index } };
     },
@@ -116,6 +123,23 @@ export const historyRoutes = (node: NodeService): Route[] => [
     },
   }),
 ];
+
+type Erased = CommandOf<'EraseTasks'>['ids'];
+
+/** All runners that the races among these tasks have had, which hold copies of their payloads and results. */
+async function runnersAmong(node: NodeService, ids: Erased, bounds: TokenBounds): Promise<Erased> {
+  const known = ids.flatMap(({ task }) => node.state().tasks.get(task) ?? []);
+  // The erasure will be refused as a whole.
+  if (known.some(({ state }) => !isTerminal(state))) return [];
+  const runners = new Set(known.flatMap(({ extras }) => extras?.runners ?? []));
+  const take: RecordVisitor = (record) => {
+    if (record.kind === 'end') for (const runner of record.task.extras?.runners ?? []) runners.add(runner);
+    return 'next';
+  };
+  for (const { task } of ids)
+    await node.history.lookup({ key: task, order: 'newest', full: true, where: ({ kind }) => kind === 'end' }, take, bounds);
+  return Array.from(runners, (task) => ({ task }));
+}
 
 /** About the characters of an item's small fields. */
 const itemText = 1000;

@@ -119,6 +119,22 @@ describe('end to end: what the cluster has accepted', function () {
     expect([runs.length, new Set(runs).size]).to.deep.equal([1200, 1200]);
   });
 
+  it('is erased with the runners of its race, and a batch says that it cannot retry an erased row', async () => {
+    const worker = createWorker({ client, agent: { id: 'racer', capabilities: ['one', 'two'] } });
+    await worker.onTask('race', () => Promise.reject(new FatalTaskError('it has lost'))).start();
+    await client.batches.submit('heat', { type: 'race', race: ['one', 'two'] }, ['a raced text']);
+    await client.batches.wait('heat');
+    await worker.drain();
+
+    await run('history', 'erase', 'heat-1');
+
+    await run('snapshot', 'save', pathOf('raced'));
+    expect(readFileSync(pathOf('raced')).includes('a raced text')).to.equal(false);
+    const retried = await run('task', 'retry', '--batch', 'heat');
+    expect(retried.code).to.equal(1);
+    expect(retried.stderr).to.contain('1 more row had failed');
+  });
+
   it('is nowhere after its erasure, and the rest of the log still verifies', async () => {
     const secret = 'an erased text';
     await leaveTraces('erased', secret);

@@ -274,7 +274,9 @@ describe('batches and their history @slow', () => {
     expect(await json('task rerun past-1 --wait')).to.deep.include({ payload: 'good', labels: { tenant: 'acme' }, state: 'succeeded' });
     expect((await quorate('history erase --label tenant=acme')).err).to.contain('would erase 3 tasks');
     expect(await json('history erase --label tenant=acme --yes')).to.deep.equal({ erased: 3 });
-    expect((await quorate('history erase past-9')).err).to.contain('Nothing was found of past-9');
+    const unknown = await quorate('history erase past-9');
+    expect(unknown.code).to.equal(3);
+    expect(unknown.err).to.contain('nothing was found of past-9');
     expect((await quorate('history erase past-8')).out).to.equal('erased all records of 0 ids\n');
     expect(await quorate('task results --batch past')).to.include({ code: 4 });
   });
