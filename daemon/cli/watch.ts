@@ -44,7 +44,7 @@ export async function* polled<State>(
       indexOf,
       ...pollingOf(http),
     },
-    indexOf(first),
+    { state: first },
   );
   yield* watched({ printer }, feed);
 }

@@ -46,6 +46,8 @@ export function addSwarmCommands(program: Command, context: Context): void {
       const answer = await http.request('POST', `/v1/swarms/${encodeURIComponent(name)}/broadcast`, { body });
       const { delivered, reachable } = deliverySchema.parse(answer);
       printer.value(answer, () => `delivered to ${delivered} of ${reachable} reachable agents`);
+      if (reachable === 0)
+        printer.note('No agent of the swarm listens: that needs `onCommands`. `quorate swarm message` waits until it is read');
     });
   addMessageCommand(swarm, context, 'swarm', "quorate swarm message crawlers 'the API has a new limit'");
   swarm

@@ -87,15 +87,17 @@ class _LongPolls:
 
 
 def _polled(reader: _Reader, path: str, shown_as: Callable[[Record | None], _Change]) -> _Feed[_Change]:
-    """Yields what a path answers, now and after each change of its version."""
+    """Yields what a path answers, now and after each change."""
     polls = _LongPolls(reader)
     shown: int | None = None
+    shown_text = ""
     while True:
         found, proof = polls.next(path, None if shown is None else _target(path, _PROOF_EVERY, index=shown))
-        version = 0 if found is None else found.version
-        if version != shown:
+        shown = 0 if found is None else found.version
+        # The version is not enough: a cluster that was founded again reuses versions.
+        if (text := repr(found)) != shown_text:
             yield [shown_as(found)]
-        shown = version
+        shown_text = text
         yield proof
 
 

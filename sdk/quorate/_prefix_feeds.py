@@ -19,6 +19,8 @@ class _PrefixView:
     def __init__(self) -> None:
         # Of the keys that existed at the last mark.
         self.versions: dict[str, int] = {}
+        # Of their values. A cluster that was founded again may have another value under a version.
+        self._hashes: dict[str, int] = {}
         # The newest change of each key since the last mark.
         self._pending: dict[str, dict[str, Any]] = {}
         # A listing has all keys, so the others were deleted.
@@ -43,10 +45,12 @@ class _PrefixView:
     def _apply(self, change: dict[str, Any]) -> Iterator[KeyUpdate]:
         key = change["key"]
         if change.get("deleted"):
+            self._hashes.pop(key, None)
             if self.versions.pop(key, None) is not None:
                 yield KeyUpdate(key=key, deleted=True)
-        elif change["version"] != self.versions.get(key):
+        elif change["version"] != self.versions.get(key) or hash(change["value"]) != self._hashes[key]:
             self.versions[key] = change["version"]
+            self._hashes[key] = hash(change["value"])
             yield KeyUpdate(change, deleted=False)
 
 

@@ -35,7 +35,7 @@ from ._records import Record, _fields
 from ._reports import _log, _logged_report_of, _plain_failure
 from ._timing import _ANSWER, _LOOK, _MIN_PAUSE, _PATIENCE, _POLL, _REPORT, _now, _pause
 
-_BUILT_IN_CAPABILITIES = ("quorate.steps", "quorate.prompts", "quorate.fields")
+_BUILT_IN_CAPABILITIES = ("quorate.steps", "quorate.prompts", "quorate.fields", "quorate.no-broadcasts")
 _MAX_CAPABILITIES = 64
 # Time for which a worker that stops waits for the cluster to take its tasks back.
 _LEAVE = 4.0

@@ -6,3 +6,6 @@ export const proofEveryMs = 2000;
 export const staleAfterMs = 10_000;
 /** The name of a proof among server-sent events. */
 export const proofEvent = 'current';
+
+/** Names the cluster whose events a stream has. A reader sends it back when it resumes, to be told of a change. */
+export const clusterHeader = 'quorate-cluster';

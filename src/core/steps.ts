@@ -1,3 +1,4 @@
+import { noBroadcastsCapability } from './broadcast.ts';
 import { type Cell, drawnId } from './cell.ts';
 import { isName } from './ids.ts';
 import { commandCapability, instructionCapabilities, modelCapability } from './instructions.ts';
@@ -10,7 +11,13 @@ import { isRepositoryCapability } from './source.ts';
 /** An agent with this capability reads a task's saved steps before it works. No other gets such a task. */
 export const stepsCapability = 'quorate.steps';
 
-const builtIn: ReadonlySet<string> = new Set([stepsCapability, modelCapability, commandCapability, ...instructionCapabilities]);
+const builtIn: ReadonlySet<string> = new Set([
+  stepsCapability,
+  modelCapability,
+  commandCapability,
+  noBroadcastsCapability,
+  ...instructionCapabilities,
+]);
 
 /** Capabilities or needs as their user gave them. */
 export const withoutBuiltIn = (names: readonly string[]): string[] =>

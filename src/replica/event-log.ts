@@ -55,6 +55,9 @@ export interface EventGap {
   readonly index: LogIndex;
 }
 
+/** Comes first for a reader whose place is in the log of another cluster. */
+export const newLogGap: EventGap = { kind: 'gap', index: 0 };
+
 type At = { readonly index: LogIndex; readonly ts: number };
 type LoggedEvent = StateEvent | DivergenceEvent | PartitionEvent | AutopilotEvent;
 

@@ -7,6 +7,7 @@ import {
   type TaskHandler,
   type WorkerOptions,
 } from '../../../src/client/index.ts';
+import { noBroadcastsCapability } from '../../../src/core/broadcast.ts';
 import { anySignal } from '../../../src/core/any-signal.ts';
 import { afterAwake } from '../../../src/core/awake-timer.ts';
 import { retryPauseMs } from '../../../src/core/backoff.ts';
@@ -135,8 +136,9 @@ async function onceRemoteAnswers(
 }
 
 /** The agent with its repository, and with the types by which the cluster tells whether it would take a change. */
-function registrationOf({ agent, worktree, types }: CommandWorkerOptions, executor: Executor | undefined): AgentRegistration {
-  const capabilities = [...agent.capabilities, ...(executor?.capabilities ?? [])];
+function registrationOf({ agent, worktree, types, judge }: CommandWorkerOptions, executor: Executor | undefined): AgentRegistration {
+  // A judge has `onCommands`, but only for votes.
+  const capabilities = [...agent.capabilities, ...(executor?.capabilities ?? []), ...(judge === undefined ? [] : [noBroadcastsCapability])];
   const listed = worktree && types?.join(',');
   const own = listed === undefined || listed.length > maxLabelLength ? undefined : { [typesLabel]: listed };
   return { ...agent, capabilities, labels: { ...agent.labels, ...own } };
@@ -155,7 +157,7 @@ async function serve(
     agent,
     patienceMs: options.patienceMs,
     onRegistered: armingWatchdog(options),
-    onCommands: (commands) => judge?.hear(commands),
+    onCommands: judge && ((commands) => judge.hear(commands)),
     onError: (error) => {
       if (error instanceof QuorateError && error.code === 'unauthorized') refused.abort(error);
       else log(`agent ${agent.id}: ${messageOf(error)}`);

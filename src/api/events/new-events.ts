@@ -1,3 +1,4 @@
+import type { LogIndex } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { ToldEvent } from '../../replica/event-log.ts';
 import type { ClientTurns } from '../../intake/fair-turns.ts';
@@ -10,6 +11,16 @@ const skippedPerEvent = 16;
 const maxWaiting = 40_000;
 
 export const priceOfTelling = (events: number, bytes: number): number => events + Math.floor(bytes / bytesPerEvent);
+
+/**
+ * Whether a reader's index is beyond the end of the cluster's log. Then the reader comes from another cluster, such as
+ * one that was wiped, and has to begin again. Only a node that is behind that index has to ask the leader.
+ *
+ * @throws QuorateError if no leader answers.
+ */
+export async function isOfAnotherLog(node: Pick<NodeService, 'status' | 'readPoint'>, index: LogIndex): Promise<boolean> {
+  return index > node.status().appliedIndex && index > (await node.readPoint('linearizable')).index;
+}
 
 interface Following {
   readonly stop: () => void;

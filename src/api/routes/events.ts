@@ -1,13 +1,14 @@
 import { eventsQuery } from '../../contract/requests/events.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { clusterHeader } from '../../core/proofs.ts';
 import { systemTimers } from '../../core/system-time.ts';
 import { Room, Share } from '../../intake/room.ts';
 import { eventTurns, SendersRoom } from '../../intake/stream-room.ts';
 import type { NodeService } from '../../node/service.ts';
-import { isNewAfter, type ToldEvent } from '../../replica/event-log.ts';
+import { isNewAfter, newLogGap, type ToldEvent } from '../../replica/event-log.ts';
 import { maySee } from '../callers.ts';
 import { type EventsText, eventsText, idLine, newEventsText, unpooled } from '../events/event-texts.ts';
-import { followInTurns, priceOfTelling } from '../events/new-events.ts';
+import { followInTurns, isOfAnotherLog, priceOfTelling } from '../events/new-events.ts';
 import { keepProving } from '../events/proofs.ts';
 import { RowEvents } from '../events/row-events.ts';
 import { sourceOf } from '../port/source.ts';
@@ -47,12 +48,15 @@ export function eventRoutes(node: NodeService): Route[] {
       isStream: true,
       query: eventsQuery,
       answers: { 200: 'text/event-stream' },
-      handle: ({ query: { from, kinds, proofs }, header, by, refusal, signal, reply }) => {
+      handle: async ({ query: { from, kinds, proofs }, header, by, refusal, signal, reply }) => {
         if (node.isRemoved) throw new QuorateError(removedNode);
         const last = /^(\d{1,16})(?:\.(\d{1,16}))?$/.exec(header('last-event-id') ?? '');
-        const start = last === null ? from : Number(last[1]);
-        let place =
-          start === undefined ? { index: node.status().appliedIndex, ts: Date.now() } : { index: start, ts: Number(last?.[2] ?? 0) };
+        const given = last === null ? from : Number(last[1]);
+        const { clusterId } = node.genesis();
+        const isStranger = (header(clusterHeader) ?? clusterId) !== clusterId || (await isOfAnotherLog(node, given ?? 0));
+        const start = isStranger ? 0 : given;
+        const startTs = isStranger ? 0 : Number(last?.[2] ?? 0);
+        let place = start === undefined ? { index: node.status().appliedIndex, ts: Date.now() } : { index: start, ts: startTs };
         const own = reply();
         const client = by ?? sourceOf(own.request.ip);
         if (!readers.fits(client, 0))
@@ -69,7 +73,7 @@ export function eventRoutes(node: NodeService): Route[] {
         const { raw } = own;
         const share = new Share(unsent, by ?? { address: client }, minUnsentBytes);
         const fits = (bytes: number): boolean => raw.writableLength + bytes <= maxUnsentBytes && share.fits(bytes);
-        const missed = start === undefined ? [] : wantedOf(node.eventsAfter(start, place.ts));
+        const missed = start === undefined ? [] : [...(isStranger ? [newLogGap] : []), ...wantedOf(node.eventsAfter(start, place.ts))];
         const past = eventsText(missed, place, fits);
         if (past.count === 0 && missed.length > 0)
           throw new QuorateError(
@@ -77,7 +81,12 @@ export function eventRoutes(node: NodeService): Route[] {
           );
         own.hijack();
         for (const [name, value] of Object.entries(own.getHeaders())) if (value !== undefined) raw.setHeader(name, value);
-        raw.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store', connection: 'close' });
+        raw.writeHead(200, {
+          'content-type': 'text/event-stream',
+          'cache-control': 'no-store',
+          connection: 'close',
+          [clusterHeader]: clusterId,
+        });
         const send = ({ bytes, place: after }: Pick<EventsText, 'bytes' | 'place'>): void => {
           place = after;
           const held = bytes.length + writeBytes;

@@ -39,6 +39,7 @@ import {
 } from './requests.ts';
 import { asFirstWritten, isRoamingSession, soleSubscription } from '../legacy.ts';
 import { Arrivals } from './arrivals.ts';
+import { isOfAnotherLog } from '../events/new-events.ts';
 import { EventFeed } from './events.ts';
 import { Handovers } from './handovers.ts';
 import { Replies } from './replies.ts';
@@ -227,6 +228,7 @@ export class ClientConnection {
         ...greetingOf(status),
         ...(crowded && { crowded }),
         stateVersion,
+        clusterId: status.clusterId,
         tellsMembers: true,
         ...(this.#node.cells && { cells: this.#node.cells.map() }),
       },
@@ -571,6 +573,11 @@ export class ClientConnection {
       feed.end();
       this.#room.requests.free(subscriptionBytes);
     });
+    const isStranger = await isOfAnotherLog(this.#node, after.from).catch((error: unknown) => {
+      if (feed.isBehind) this.#unsubscribe(place);
+      throw error;
+    });
+    if (isStranger && feed.isBehind) feed.restart();
     while (feed.isBehind) await this.#tellPast(id, feed);
     return null;
   }

@@ -1,4 +1,4 @@
-import { type EventPlace, isNewAfter, placeAfter, type ToldEvent } from '../../replica/event-log.ts';
+import { type EventPlace, isNewAfter, newLogGap, placeAfter, type ToldEvent } from '../../replica/event-log.ts';
 import type { NodeService } from '../../node/service.ts';
 import { encodeEvents, sizeOf } from '../../wire/stream.ts';
 import { anyone, type Caller, maySee } from '../callers.ts';
@@ -54,6 +54,12 @@ export class EventFeed {
     this.#caller = caller;
     this.#send = send;
     this.#fail = fail;
+  }
+
+  /** Tells a client that comes from another cluster of the gap, and goes back to the beginning of this log. */
+  restart(): void {
+    this.#place = { index: 0, ts: 0 };
+    if (this.#hearsGaps) this.#send(encodeEvents([newLogGap]));
   }
 
   /** Sends the next part of the past and returns its approximate size. */

@@ -27,6 +27,7 @@ export async function* eventsOf(
   const subscription: Subscription = {
     kinds,
     hasBegun: false,
+    clusterId: undefined,
     get index() {
       return index;
     },
@@ -37,7 +38,8 @@ export async function* eventsOf(
       subscription.hasBegun = true;
       for (const event of events.filter(isEvent)) {
         waiting.push(event);
-        if (event.index > index) [index, ts] = [event.index, 0];
+        // A gap leads back if the log is that of another cluster.
+        if (event.index > index || event.kind === 'gap') [index, ts] = [event.index, 0];
         if (event.index === index && isNoticed(event) && 'ts' in event) ts = event.ts;
       }
       if (waiting.length >= maxWaiting) pause();

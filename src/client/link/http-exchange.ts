@@ -1,3 +1,4 @@
+import { clusterHeader } from '../../core/proofs.ts';
 import { bytesType } from '../../core/bytes.ts';
 import { isDistrust, isUnconnected } from '../../core/connect-errors.ts';
 import { codeOf, type Failure, failure, type FailureCode } from '../../core/errors.ts';
@@ -26,6 +27,8 @@ export interface LongRead {
   readonly accept: string;
   /** Id of the last event received. */
   readonly lastId?: string | undefined;
+  /** The cluster that has sent it. `open` keeps this up to date. */
+  readonly source?: { clusterId: string | undefined };
   /** How long the response may take to begin, and then the longest pause between two chunks. */
   readonly answerMs: number;
   readonly silenceMs: number;
@@ -84,8 +87,12 @@ export class HttpExchange {
   /** Returns the chunks of the response's body. */
   async open(endpoint: string, read: LongRead): Promise<AsyncIterable<Uint8Array>> {
     const { surroundings } = this.#options;
-    const { path, query, accept, lastId, answerMs, silenceMs, watch, signal = this.#options.signal } = read;
-    const headers = { ...this.#headers(endpoint, {}, accept), ...(lastId === undefined ? {} : { 'last-event-id': lastId }) };
+    const { path, query, accept, lastId, source, answerMs, silenceMs, watch, signal = this.#options.signal } = read;
+    const headers = {
+      ...this.#headers(endpoint, {}, accept),
+      ...(lastId === undefined ? {} : { 'last-event-id': lastId }),
+      ...(source?.clusterId !== undefined && { [clusterHeader]: source.clusterId }),
+    };
     const abort = new AbortController();
     const ends: Failure[] = [];
     const giveUp = (why: Failure): void => {
@@ -104,6 +111,8 @@ export class HttpExchange {
     try {
       const response = await surroundings.fetch(urlOf(endpoint, path, query), { method: 'GET', headers, signal: abort.signal });
       this.#answered.add(endpoint);
+      const clusterId = response.rawHeaders?.[clusterHeader];
+      if (source !== undefined && typeof clusterId === 'string') source.clusterId = clusterId;
       if (response.ok && response.body !== null) return piecesOf(response.body, silence, failed);
       throw httpErrorOf(endpoint, response.status, jsonOrNone(await response.text()), true);
     } catch (error) {

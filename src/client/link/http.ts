@@ -180,7 +180,7 @@ export class Http {
     if (this.#options.voters !== undefined) await this.#learnVoters({});
     const answerMs = this.#hasChoice ? this.#lookMs / this.#shares : timeoutMs;
     const watch = this.#hasChoice ? this.#watch : undefined;
-    const read = { ...wanted, accept: 'text/event-stream', answerMs, silenceMs: eventSilenceMs, watch };
+    const read = { ...wanted, accept: 'text/event-stream', answerMs, silenceMs: eventSilenceMs, watch, source: { clusterId: undefined } };
     let lastId: string | undefined;
     let hasBegun = false;
     let triesLeft = tries.atFirst ?? 3 * this.#nodes.endpoints.length;

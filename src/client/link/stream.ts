@@ -41,6 +41,8 @@ export interface Subscription {
   readonly ts: number;
   /** Set once a node has served it. From then on it waits for a node that is overloaded. */
   hasBegun: boolean;
+  /** The cluster in whose log `index` counts, once a node has named it. */
+  clusterId: string | undefined;
   onEvents(events: readonly unknown[]): void;
   /** The subscription was rejected, or the client was closed. */
   onEnd(why: Failure | undefined): void;
@@ -84,6 +86,8 @@ export class ClientStream {
   #stateVersion: number | undefined;
   /** As the node's greeting has it. */
   #tellsMembers = false;
+  /** As the node's greeting has it. Releases up to 1.4.0 tell none. */
+  #clusterId: string | undefined;
 
   constructor(nodes: Nodes, surroundings: Surroundings, token?: string, hooks: CellHooks = {}) {
     this.#hooks = hooks;
@@ -195,9 +199,25 @@ export class ClientStream {
     this.#subscriptions.set(id, subscription);
     this.#dialer.connect();
     this.#sendSubscription(id, subscription);
-    return () => {
-      if (this.#subscriptions.delete(id)) this.#send([this.#nextId++, 'unsub', id]);
-    };
+    this.#checkCluster(subscription);
+    return () => this.#unsubscribe(subscription);
+  }
+
+  #unsubscribe(subscription: Subscription): void {
+    for (const [id, each] of this.#subscriptions)
+      if (each === subscription && this.#subscriptions.delete(id)) this.#send([this.#nextId++, 'unsub', id]);
+  }
+
+  /** If the cluster was founded again, the subscription gets a gap, and begins anew under another id. */
+  #checkCluster(subscription: Subscription): void {
+    const before = subscription.clusterId;
+    subscription.clusterId = this.#clusterId ?? before;
+    if (before === undefined || before === subscription.clusterId) return;
+    this.#unsubscribe(subscription);
+    const id = this.#nextId++;
+    this.#subscriptions.set(id, subscription);
+    subscription.onEvents([{ kind: 'gap', index: 0 }]);
+    if (this.#subscriptions.has(id)) this.#sendSubscription(id, subscription);
   }
 
   /** Switches to another node, because this one doesn't respond. Not if it has had less than `graceMs` to do so. */
@@ -358,6 +378,8 @@ export class ClientStream {
     if (name !== 'hello' || typeof value !== 'object' || value === null || !('leader' in value)) return;
     this.#stateVersion = 'stateVersion' in value ? Number(value.stateVersion) : undefined;
     this.#tellsMembers = 'tellsMembers' in value;
+    this.#clusterId = 'clusterId' in value ? String(value.clusterId) : undefined;
+    for (const subscription of this.#subscriptions.values()) this.#checkCluster(subscription);
     this.#dialer.herd.onGreeting('crowded' in value && value.crowded === true);
     this.#hooks.onHello?.(value);
     this.#dialer.follow(value.leader);

@@ -50,21 +50,30 @@ export class LongPolls {
   }
 }
 
-/** One thing's state now and after each change, by long polls. `shown`: the index of a state that the consumer has. */
-export const pollFeed = <State>(polled: Polled<State>, shown?: number): Feed<State> => ({
+/** One thing's state now and after each change, by long polls. `shown` has a state that the consumer has already. */
+export const pollFeed = <State>(polled: Polled<State>, shown?: Shown<State>): Feed<State> => ({
   cells: [0],
   items: states(polled, shown),
 });
 
-async function* states<State>(polled: Polled<State>, shown: number | undefined): AsyncGenerator<State | Proof> {
+interface Shown<State> {
+  readonly state: State;
+}
+
+/** All of a state but its time left. The index is not enough: a cluster that was founded again reuses indices. */
+const contentOf = (state: unknown): string =>
+  JSON.stringify([state], (name, value: unknown) => (name === 'expiresInMs' ? undefined : value));
+
+async function* states<State>(polled: Polled<State>, first: Shown<State> | undefined): AsyncGenerator<State | Proof> {
   const polls = new LongPolls(polled);
-  for (let index = shown; ;) {
-    const known = index;
+  const markOf = (state: State) => ({ index: polled.indexOf(state), content: contentOf(state) });
+  for (let shown = first && markOf(first.state); ;) {
+    const known = shown;
     const { answer, proof } = await polls.next((waitMs) =>
-      polled.read(known === undefined || waitMs === undefined ? {} : { index: known, waitMs }),
+      polled.read(known === undefined || waitMs === undefined ? {} : { index: known.index, waitMs }),
     );
-    index = polled.indexOf(answer);
-    if (index !== known) yield answer;
+    shown = markOf(answer);
+    if (shown.content !== known?.content) yield answer;
     yield proof;
   }
 }

@@ -1,3 +1,4 @@
+import { crc32 } from 'node:zlib';
 import type { KeyRecord } from '../types.ts';
 
 /** A watched key that has been deleted, or has expired. */
@@ -20,8 +21,8 @@ export interface PrefixPage {
 
 /** The keys of a prefix in one cell, as a watcher has been told them. It moves from mark to mark, never in between. */
 export class PrefixView {
-  /** Of the keys that existed at the last mark. */
-  readonly #versions = new Map<string, number>();
+  /** The keys that existed at the last mark. A cluster that was founded again may have another value under a version. */
+  readonly #known = new Map<string, { readonly version: number; readonly checksum: number }>();
   /** The newest change of each key since the last mark. */
   readonly #pending = new Map<string, Change>();
   /** A listing has all keys, so the others were deleted. */
@@ -29,7 +30,7 @@ export class PrefixView {
 
   /** 0 if the key didn't exist at the last mark. */
   versionOf(key: string): number {
-    return this.#versions.get(key) ?? 0;
+    return this.#known.get(key)?.version ?? 0;
   }
 
   /** If the page has a mark, returns what has changed since the last one, in the order of the versions. */
@@ -45,7 +46,7 @@ export class PrefixView {
     const merged = [...this.#pending.values()].toSorted((a, b) => a.version - b.version);
     // Their versions are not known. They come last, so that no key goes before the pointer to it has moved.
     if (this.#pendingIs === 'listing')
-      for (const key of this.#versions.keys()) if (!this.#pending.has(key)) merged.push({ key, deleted: true, version: mark });
+      for (const key of this.#known.keys()) if (!this.#pending.has(key)) merged.push({ key, deleted: true, version: mark });
     this.#pending.clear();
     this.#pendingIs = 'changes';
     return this.#apply(merged);
@@ -56,11 +57,14 @@ export class PrefixView {
     for (const change of changes) {
       const { key, version } = change;
       if (change.deleted) {
-        if (this.#versions.delete(key)) updates.push({ key, deleted: true });
-      } else if (this.#versions.get(key) !== version) {
-        this.#versions.set(key, version);
-        updates.push(change);
+        if (this.#known.delete(key)) updates.push({ key, deleted: true });
+        continue;
       }
+      const known = this.#known.get(key);
+      const checksum = crc32(change.value);
+      if (known?.version === version && known.checksum === checksum) continue;
+      this.#known.set(key, { version, checksum });
+      updates.push(change);
     }
     return updates;
   }

@@ -1,3 +1,4 @@
+import { noBroadcastsCapability } from '../../core/broadcast.ts';
 import { cellOf } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { instructionCapabilities, promptsCapability } from '../../core/instructions.ts';
@@ -30,6 +31,7 @@ export interface RegistrationParts {
   /** Whether the worker has handlers, and so claims tasks. */
   readonly isClaiming: () => boolean;
   readonly onCommands: (commands: readonly AgentCommand[]) => void;
+  readonly hearsBroadcasts: boolean;
   readonly onError: (error: unknown) => void;
   readonly onHeard: () => void;
   readonly onRegistered: NonNullable<WorkerOptions['onRegistered']>;
@@ -206,7 +208,10 @@ export class Registration {
     // With `resumes`, a process that was frozen yields to one that was started in its place.
     const resumes = before === 'registered' ? this.#generation : undefined;
     const register = async ({ holdMs, ...fields }: Partial<AgentRegistration>) => ({
-      ...(await client.agents.register({ ...withBuiltIn(agent), ...fields, holdMs }, { signal, cell: this.#cell })),
+      ...(await client.agents.register(
+        { ...withBuiltIn(agent, this.#parts.hearsBroadcasts), ...fields, holdMs },
+        { signal, cell: this.#cell },
+      )),
       holdMs,
     });
     const orElse = (fields: Partial<AgentRegistration>) => (refusal: unknown) =>
@@ -306,12 +311,14 @@ export class Registration {
 }
 
 /** An agent with all the capabilities that it may have does without the built-in ones. A bad list is refused later. */
-function withBuiltIn(agent: AgentRegistration): AgentRegistration {
+function withBuiltIn(agent: AgentRegistration, hearsBroadcasts: boolean): AgentRegistration {
   const { capabilities } = agent;
   if (!Array.isArray(capabilities) || capabilities.length >= maxTags) return agent;
   // The result of a change is its branch, which has no fields of an answer.
   const readable = repositoryAmong(capabilities.map(String)) === undefined ? instructionCapabilities : [promptsCapability];
-  const added = [stepsCapability, ...readable].filter((name) => !capabilities.includes(name));
+  const added = [stepsCapability, ...readable, ...(hearsBroadcasts ? [] : [noBroadcastsCapability])].filter(
+    (name) => !capabilities.includes(name),
+  );
   return { ...agent, capabilities: [...agent.capabilities, ...added].slice(0, maxTags) };
 }
 

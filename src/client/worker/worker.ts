@@ -93,6 +93,7 @@ export class Worker {
       stopping,
       isClaiming: () => this.#handlers.size > 0,
       onCommands,
+      hearsBroadcasts: options.onCommands !== undefined,
       onError,
       onHeard: () => void Promise.resolve().then(onHeard),
       onRegistered: (registration) => void Promise.resolve(registration).then(onRegistered),

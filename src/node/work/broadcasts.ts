@@ -1,4 +1,5 @@
 import { BoundedMap } from '../../core/bounded-map.ts';
+import { noBroadcastsCapability } from '../../core/broadcast.ts';
 import type { Clock } from '../../core/clock.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
@@ -15,7 +16,7 @@ interface BroadcastPorts {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** The other members that this node hears. */
   readonly heard: () => readonly NodeId[];
-  /** Members of a swarm. */
+  /** The members of a swarm that listen to broadcasts. */
   readonly agentsOf: (swarm: string) => Iterable<AgentId>;
   /** True if the agent isn't down and sends its heartbeats to this node. */
   readonly isHere: (agent: AgentId) => boolean;
@@ -269,10 +270,11 @@ export class Broadcasts {
   }
 }
 
-/** The members of a swarm, or those of a group that don't hold its seat. */
+/** The members of a swarm that listen, or those of a group that don't hold its seat. */
 export function recipientsAt({ registry, seats }: ClusterState, address: string): Iterable<AgentId> {
   const group = groupAt(address);
-  if (group === undefined) return registry.inSwarm(address);
+  const listens = (id: AgentId): boolean => registry.get(id)?.capabilities.includes(noBroadcastsCapability) === false;
+  if (group === undefined) return [...registry.inSwarm(address)].filter(listens);
   return [...registry.upIn(group)].map(({ id }) => id).filter((id) => id !== seats.get(group)?.holder);
 }
 
