@@ -330,7 +330,7 @@ export class QueueModel {
     if (isRest(command) && last.state !== 'cancelling') this.rests.onRest(agent.registration, command.rest, event.ts);
     if ((attempt.hasBegun || isAnswer(command)) && !attempt.hasLastReport)
       this.#spend(task.queue, event.ts, (unit, reserve) => reserve - (attempt.used.get(unit) ?? 0));
-    else if (attempt.hasLastReport && (attempt.hasBegun || isAnswer(command)) && this.version >= 10)
+    else if ((attempt.hasBegun || isAnswer(command)) && this.version >= 10 && Math.max(0, ...attempt.used.values()) > 0)
       this.#spend(task.queue, event.ts, (unit, reserve) => (attempt.used.has(unit) ? 0 : reserve));
     const queue = this.queue(task.queue);
     if (event.state === 'succeeded' || event.reason === 'waiting')

@@ -99,11 +99,14 @@ export function checkChildCost({ version, tasks }: TaskApplyContext, child: Stor
   if (unreported !== undefined) tasks.move(payer, { extras: { ...payer.extras, unreported } });
 }
 
-/** An attempt that began costs its queue at least the reserve of each unit for which it has no last report. */
+/**
+ * An attempt that began costs its queue at least the reserve of each unit for which it has no last report. A last
+ * report without any amount above 0 says that nothing was used.
+ */
 export function settleUsage(context: TaskApplyContext, task: StoredTask): void {
   const usage = task.extras?.usage;
   if (usage?.isLast !== true) charge(context, task, ({ unit, reserve }) => reserve - amountOf(context, usage?.amounts, unit));
-  else if (context.version >= versionWith.unreportedUnits)
+  else if (context.version >= versionWith.unreportedUnits && [...usage.amounts.values()].some((amount) => amount > 0))
     charge(context, task, ({ unit, reserve }) => (hasUnit(usage.amounts, unit) ? 0 : reserve));
 }
 

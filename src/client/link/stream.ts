@@ -208,7 +208,7 @@ export class ClientStream {
       if (each === subscription && this.#subscriptions.delete(id)) this.#send([this.#nextId++, 'unsub', id]);
   }
 
-  /** If the cluster was founded again, the subscription gets a gap, and begins anew under another id. */
+  /** If the cluster was founded again, the subscription gets a gap, and begins again under another id. */
   #checkCluster(subscription: Subscription): void {
     const before = subscription.clusterId;
     subscription.clusterId = this.#clusterId ?? before;

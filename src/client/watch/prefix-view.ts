@@ -1,4 +1,4 @@
-import { crc32 } from 'node:zlib';
+import { textHash } from '../../tasks/text-hash.ts';
 import type { KeyRecord } from '../types.ts';
 
 /** A watched key that has been deleted, or has expired. */
@@ -21,7 +21,7 @@ export interface PrefixPage {
 
 /** The keys of a prefix in one cell, as a watcher has been told them. It moves from mark to mark, never in between. */
 export class PrefixView {
-  /** The keys that existed at the last mark. A cluster that was founded again may have another value under a version. */
+  /** The keys at the last mark. A cluster that was founded again may have another value under a version. */
   readonly #known = new Map<string, { readonly version: number; readonly checksum: number }>();
   /** The newest change of each key since the last mark. */
   readonly #pending = new Map<string, Change>();
@@ -61,7 +61,7 @@ export class PrefixView {
         continue;
       }
       const known = this.#known.get(key);
-      const checksum = crc32(change.value);
+      const checksum = textHash(change.value);
       if (known?.version === version && known.checksum === checksum) continue;
       this.#known.set(key, { version, checksum });
       updates.push(change);
