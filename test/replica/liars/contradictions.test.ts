@@ -82,7 +82,9 @@ describe("state: a liar's snapshot", () => {
     log.state = restore(add(['mailbox', 'a1', Number.MAX_SAFE_INTEGER, []]));
     log.index = log.state.index;
 
-    for (let i = 0; i <= log.state.limits.maxUnread; i++) log.must(Object({ op: 'SendMessage', kind: 'agent', to: 'a1', text: 'x' }));
+    log.must(Object({ op: 'SendMessage', kind: 'agent', to: 'a1', text: 'x' }));
+    log.later(log.state.limits.messageMs);
+    log.tick();
 
     expect(() => restoreForeign(log.state.snapshot())).not.to.throw();
   });

@@ -52,7 +52,7 @@ class Story {
   }
 
   complete(task: TaskId): this {
-    return this.take(task).do({ op: 'CompleteTask', ...this.held(task), result: '1' });
+    return this.take(task).do({ op: 'CompleteTask', ...this.held(task), usage: { usd: 0 }, result: '1' });
   }
 
   run(step: string, key: string): void {
