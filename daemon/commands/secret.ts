@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { rm, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
-import { askForSecret, putSecret, readSecret, type SecretRequest } from '../../src/client/calls/sealing.ts';
+import { askForSecret, checkOwnNodes, putSecret, readSecret, type SecretRequest } from '../../src/client/calls/sealing.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { durationFrom } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -54,6 +54,7 @@ export function addSecretCommands(program: Command, context: Context): void {
       const session = openSession(command, context);
       const { http, at, settings, printer, voters, genesis: known } = session;
       const genesis = flags.genesis ?? known;
+      if (genesis === undefined) await forPeople(Promise.try(checkOwnNodes, settings.endpoints));
       const value = await exactTextOf(source, context);
       if (voters?.hasMemory === true) await voters.start();
       const nodes = (voters?.nodes.endpoints ?? settings.endpoints).map((url) => at(url));
@@ -62,8 +63,6 @@ export function addSecretCommands(program: Command, context: Context): void {
         session,
         forPeople(putSecret(http, name, value, { ...trust, allowUnguarded: flags.allowUnguarded })),
       );
-      if (genesis === undefined)
-        printer.note('The node said who the members are. To check that, name a trusted genesis.json with --genesis');
       printer.value(
         { name, ...stored },
         () => `${name} is stored at version ${stored.version}; ${stored.holders} members hold a share of its key`,

@@ -128,7 +128,7 @@ export class QuorateClient {
     this.schedules = withKnownOptions('schedules', scheduleCalls(via), knownOptions.schedules);
     this.messages = withKnownOptions('messages', messageCalls(via), knownOptions.messages);
     this.reservations = withKnownOptions('reservations', reservationCalls(via), knownOptions.reservations);
-    this.secrets = withKnownOptions('secrets', secretCalls(this.#cells.http, oneEach), knownOptions.secrets);
+    this.secrets = withKnownOptions('secrets', secretCalls(this.#cells.http, endpoints, oneEach), knownOptions.secrets);
   }
 
   /** The tasks of a type that `defineTask` has described. */

@@ -34,6 +34,10 @@ describe('api: the library refuses what it would change or ignore', () => {
     'payload is not JSON: its field seen is of the type Map': () => client.tasks.submit({ ...task, payload: map }),
     'signal is not JSON: its field seen': () => client.tasks.signal('any', 'go', map),
     'data of user is not JSON: its field seen': () => client.sessions.put('user', map, { ttlMs: 60_000 }),
+    "needs the cluster's genesis.json": async () => {
+      await using far = createClient({ endpoints: ['https://node.invalid'], learnVoters: false });
+      return await far.secrets.put('password', 'hush');
+    },
     'its field maxRunning is NaN': () => client.queues.set('limited', { maxRunning: Number.NaN }),
   };
   for (const [words, call] of Object.entries(rejected))

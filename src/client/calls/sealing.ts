@@ -1,5 +1,6 @@
 import { faultTolerance } from '../../byzantine/quorum.ts';
 import { codeOf, failure, QuorateError } from '../../core/errors.ts';
+import { isLoopback } from '../../core/loopback.ts';
 import { majority } from '../../core/quorum.ts';
 import { isTemporaryCode } from '../../core/retry.ts';
 import { versionWith } from '../../core/state-rules.ts';
@@ -75,6 +76,20 @@ const refused = (...why: Parameters<typeof failure>): QuorateError => new Quorat
  */
 const ask = async <T>(connection: Connection, method: Method, path: string, init?: RequestOptions): Promise<T> =>
   (await connection.request(method, path, init)) as T;
+
+/**
+ * Without a genesis, the node says who the members are, and a lying one could name only itself.
+ *
+ * @throws QuorateError unless the nodes run on this machine.
+ */
+export function checkOwnNodes(endpoints: readonly string[]): void {
+  const other = endpoints.find((url) => !isLoopback(new URL(url).hostname));
+  if (other === undefined) return;
+  throw refused(
+    'invalid_argument',
+    `storing a secret at ${other} needs the cluster's genesis.json, from a source that you trust; pass --genesis, or the option genesis`,
+  );
+}
 
 /**
  * Encrypts a value and stores it. No node can read it: F + 1 voters together hold its key, and hand it only to a

@@ -2,10 +2,16 @@ import type { Http } from '../link/http.ts';
 import type { MemberSource, SecretRequest } from './sealing.ts';
 
 /** The client's calls about secrets. The first one loads the code that encrypts. `nodes` reach one node each. */
-export const secretCalls = (http: Http, nodes: () => readonly Http[]) => ({
-  /** Encrypts and stores a value. `genesis`, from a source you trust, proves who the members are. */
-  put: async (name: string, value: string, options: Omit<MemberSource, 'nodes'> = {}) =>
-    (await import('./sealing.ts')).putSecret(http, name, value, { ...options, nodes: nodes() }),
+export const secretCalls = (http: Http, endpoints: readonly string[], nodes: () => readonly Http[]) => ({
+  /**
+   * Encrypts and stores a value. `genesis`, from a source you trust, proves who the members are. Only
+   * nodes on this machine need none.
+   */
+  put: async (name: string, value: string, options: Omit<MemberSource, 'nodes'> = {}) => {
+    const { checkOwnNodes, putSecret } = await import('./sealing.ts');
+    if (options.genesis === undefined) checkOwnNodes(endpoints);
+    return await putSecret(http, name, value, { ...options, nodes: nodes() });
+  },
   /** Opens the vote on reading a secret. Keep the result to yourself: it contains the private key that reads it. */
   ask: async (name: string, options: { readonly openForMs?: number } = {}): Promise<SecretRequest> =>
     (await import('./sealing.ts')).askForSecret(http, name, options.openForMs),
