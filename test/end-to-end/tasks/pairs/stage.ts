@@ -74,7 +74,9 @@ export class Stage {
     const port = await freePorts(2);
     await new User({}).type(`snapshot restore ${file} --data-dir ${this.path('restored')} --http-port ${port} --peer-port ${port + 1}`);
     await this.#start('restored', port);
-    return new User(this.#shellFor(port));
+    const shell = this.#shellFor(port);
+    const token = await new User(shell).type(`token create --can admin --ttl 1d --data-dir ${this.path('restored')}`);
+    return new User({ ...shell, QUORATE_TOKEN: token.trim() });
   }
 
   #shellFor(port: number): Record<string, string> {
