@@ -5,6 +5,7 @@ import { isThere } from '../../src/storage/files.ts';
 import { port } from '../cli/arguments.ts';
 import { askedCell } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
+import { usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
 import { alreadyExists } from '../cli/files.ts';
 import { ApiError } from '../cli/http.ts';
@@ -36,6 +37,9 @@ export function addSnapshotCommands(program: Command, context: Context): void {
       const { saveSnapshot, saveHistory, historyBeside } = await files();
       // A restore would refuse the history of an earlier snapshot.
       for (const path of [file, historyBeside(file)]) if (await isThere(path)) throw alreadyExists(path);
+      const cell = http.cell === undefined ? await askedCell(session) : undefined;
+      if (cell !== undefined)
+        throw usageError(`the cluster has ${cell.of} cells, and a backup holds one`, `save each with --cell, from 0 to ${cell.of - 1}`);
       const body = flags.history === undefined ? http.download('/v1/snapshot', settings.givenTimeoutMs) : downloadState(session);
       const contents = await saveSnapshot(file, await body.catch(failSave));
       const owner = { ...contents.header, to: contents.historyTo };
@@ -54,8 +58,6 @@ export function addSnapshotCommands(program: Command, context: Context): void {
       const description = await describe(file, contents, isBeside ? await download().catch(undo) : contents.history);
       printer.value(description, () => `saved ${file}\n${textOf(description)}`);
       if (isBeside) printer.note(`The history is in ${historyBeside(file)}. Keep the two files together`);
-      const cell = await askedCell(session);
-      if (cell !== undefined) printer.note(`This is only cell ${cell.number} of ${cell.of} cells. Save each of the others with --cell`);
       await report(session, { kind: 'copy', index: description.index, stateHash: description.stateHash });
     });
 

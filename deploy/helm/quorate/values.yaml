@@ -106,6 +106,8 @@ copies:
   enabled: false
   # A folder of rclone. The Secret RELEASE-rclone has the variables of its remote, such as RCLONE_CONFIG_STORE_TYPE.
   remote: ''
+  # Further flags of `quorate snapshot save`. A cluster with cells needs --cell.
+  flags: ''
   image: rclone/rclone:1
   schedule: 17 * * * *
   drillSchedule: 47 9 * * 2

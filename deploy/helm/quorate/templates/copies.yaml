@@ -44,7 +44,7 @@ spec:
           initContainers:
             - name: save
               {{- include "quorate.container" . | nindent 14 }}
-              command: [sh, -c, '{{ include "quorate.trust" . }}exec quorate snapshot save "/scratch/$(date -u +%Y%m%dT%H%M%SZ).snap" --timeout 30m']
+              command: [sh, -c, '{{ include "quorate.trust" . }}exec quorate snapshot save "/scratch/$(date -u +%Y%m%dT%H%M%SZ).snap" --timeout 30m{{ with .Values.copies.flags }} {{ . }}{{ end }}']
               env: {{- include "quorate.client" (list . "copies") | nindent 16 }}
               envFrom: {{- include "quorate.defaultScheme" . | nindent 16 }}
               volumeMounts:

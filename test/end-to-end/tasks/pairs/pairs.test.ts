@@ -309,8 +309,11 @@ describe('end to end: pairs of features', function () {
       await job.succeed();
     });
 
-    it('a backup says that it has only one cell', async () => {
-      expect((await user.try(`snapshot save ${stage.path('cell.snap')} --history --cell 1`)).err).to.contain('only cell 1 of 2');
+    it('a backup needs the name of its cell', async () => {
+      const save = `snapshot save ${stage.path('cell.snap')}`;
+
+      expect((await user.try(save)).err).to.contain('the cluster has 2 cells, and a backup holds one');
+      await user.type(`${save} --cell 1`);
     });
   });
 });
