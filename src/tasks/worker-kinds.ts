@@ -55,9 +55,10 @@ export function unsuitedKindsFor(tables: GateTables, task: Task, takers: readonl
   const readers = isOpenPrompt(task) ? others.filter(({ agent }) => workerKindOf(agent) === 'other' && agent.soft !== true) : [];
   const hasModel = readers.some(({ agent }) => agent.capabilities.includes(modelCapability));
   // A coding worker would bind it to a repository that has no worker.
-  const isFromElsewhere = others.length > 0 && sourcePlaceOf(tables, task).source !== undefined;
+  const isFromElsewhere = others.some(({ agent }) => workerKindOf(agent) === 'other') && sourcePlaceOf(tables, task).source !== undefined;
   const kinds = new Set<WorkerKind>();
   if (isNamedByOther || hasModel || isFromElsewhere) kinds.add('coding');
-  if (readers.length > 0) kinds.add('command');
+  // A command answers anything, so it gets no task that a coding worker would take for a change.
+  if (readers.length > 0 || (coding.length > 0 && !kinds.has('coding'))) kinds.add('command');
   return kinds;
 }

@@ -4,7 +4,7 @@ import { jsonIn } from '../../core/parse-json.ts';
 import { maxRestMs } from '../../state/bounds.ts';
 import { troubleOf } from '../drivers/trouble.ts';
 import type { TokenCounts } from './bill.ts';
-import { withoutReasoning } from './reasoning.ts';
+import { withoutPadding, withoutReasoning } from './reasoning.ts';
 
 /**
  * Why a request has brought no answer.
@@ -64,7 +64,7 @@ const contentParts = z
   .transform((parts) => parts.map(({ type, text }) => (type === 'text' ? text : '')).join(''));
 const choiceBody = z.object({
   finish_reason: words,
-  message: z.object({ content: z.union([z.string(), contentParts]).catch(''), refusal: words }).catch({ content: '' }),
+  message: z.object({ content: z.union([z.string(), contentParts]).catch(''), refusal: words, reasoning: words, reasoning_content: words }).catch({ content: '' }),
 });
 const completionBody = z.object({ choices: z.array(choiceBody), model: words });
 
@@ -113,7 +113,7 @@ function tokensIn(json: unknown): TokenCounts | undefined {
 const normalEnd = /^(stop|stop_sequence|eos|eos_token|end_turn|complete|)$/i;
 
 function outcomeOfChoice(
-  { finish_reason: reason = '', message: { content, refusal = '' } }: z.infer<typeof choiceBody>,
+  { finish_reason: reason = '', message: { content, refusal = '', reasoning = '', reasoning_content: apart = '' } }: z.infer<typeof choiceBody>,
   sent: string,
 ): ChatReply {
   if (refusal !== '') return { is: 'task', text: `the model has refused to answer: ${shortenedText(refusal, 500)}` };
@@ -124,7 +124,8 @@ function outcomeOfChoice(
     };
   if (/filter|safety|refusal/i.test(reason)) return { is: 'task', text: `the server has refused the answer (finish_reason ${reason})` };
   if (!normalEnd.test(reason)) return { is: 'glitch', text: `the answer is unfinished (finish_reason ${reason})` };
-  return { is: 'answer', text: withoutReasoning(content, sent) };
+  // If the server has taken the reasoning out, any mark in the content is a part of the answer.
+  return { is: 'answer', text: reasoning + apart === '' ? withoutReasoning(content, sent) : withoutPadding(content) };
 }
 
 function failureIn({ url, status, headers, body }: ChatExchange, json: unknown): ChatReply {

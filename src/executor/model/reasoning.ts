@@ -45,4 +45,4 @@ const isUnquoted = (place: Place): boolean =>
   !isInCode(place);
 
 /** Servers put white space around an answer. Code or a patch needs its indentation, and the end of its last line. */
-const withoutPadding = (text: string): string => (text.trim().includes('\n') ? text.replace(/^\s*\n/, '') : text.trim());
+export const withoutPadding = (text: string): string => (text.trim().includes('\n') ? text.replace(/^\s*\n/, '') : text.trim());

@@ -22,13 +22,20 @@ function isPath(value: string): boolean {
   return /^(?:~|\.\.?)\/|^\/[a-z\d._/-]+$/.test(value) || existsSync(top ?? value);
 }
 
-/** The ways in which programs print a value: as it is, in JSON, in a URL, in a shell's trace, and in a diff. */
+/** The password of a URL is a secret under any name, as in `DATABASE_URL`. */
+const secretsIn = (name: string, value: string): string[] => [
+  ...(isSecretName(name) && !isPath(value) ? [value] : []),
+  URL.parse(value)?.password ?? '',
+];
+
+/** The ways in which programs print a value: plain, in JSON, in a URL, in a shell's trace, in a diff, and by `echo`. */
 const formsOf = (value: string): string[] => [
   value,
   JSON.stringify(value).slice(1, -1),
   encodeURIComponent(value),
   value.replaceAll("'", String.raw`'\''`),
   ...['+', '-', ' '].map((sign) => value.replaceAll('\n', `\n${sign}`)),
+  value.replaceAll(/[ \t\n]+/g, ' '),
 ];
 
 /** A text with one character for each byte. Output is searched in this form, because it need not be UTF-8. */
@@ -57,9 +64,8 @@ export class SecretValues {
 
   constructor(env: Environment) {
     for (const [name, padded = ''] of Object.entries(env)) {
-      const value = padded.trim();
-      if (value.length < minLength || !isSecretName(name) || isPath(value)) continue;
-      for (const form of formsOf(value)) this.#names.getOrInsert(byteText(form), name);
+      const secrets = secretsIn(name, padded.trim()).filter(({ length }) => length >= minLength);
+      for (const form of secrets.flatMap(formsOf)) this.#names.getOrInsert(byteText(form), name);
     }
     const forms = [...this.#names.keys()].toSorted((a, b) => b.length - a.length);
     this.#pattern = forms.length === 0 ? undefined : new RegExp(forms.map((form) => RegExp.escape(form)).join('|'), 'g');

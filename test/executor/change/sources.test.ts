@@ -94,7 +94,7 @@ describe('agent run --worktree: a change knows where it belongs @slow', () => {
     await explained('t', /no worker of the repository remote-\S+ is up/);
     start(shop.first, 'touch new');
 
-    expect(err).to.contain(`They wait for a worker of ${shop.remote}`);
+    expect(err).to.contain(`Changes wait for a worker of ${shop.remote}`);
     expect(await resultOf('t')).to.include({ base: shop.base });
     expect(shop.refs(other, 'refs')).to.have.length(1);
   });

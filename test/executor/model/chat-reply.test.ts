@@ -32,6 +32,12 @@ describe('model: the reply of a server', () => {
       expect(reply(status, { error: { message } }).is).to.equal(fault);
     });
 
+  it('keeps the whole answer if the reasoning has come apart', () => {
+    const content = 'The mark:\n</think>\nends it.';
+
+    expect(reply(200, { choices: choices({ content, reasoning_content: 'Hm' }) })).to.include({ is: 'answer', text: content });
+  });
+
   it("reads Retry-After as seconds, or as a date by the server's clock", () => {
     const date = 'Mon, 01 Jan 2001 00:00:00 GMT';
     const given = ['7', '0.5', '0', 'Mon, 01 Jan 2001 00:00:09 GMT', 'soon', undefined];

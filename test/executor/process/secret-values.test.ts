@@ -35,6 +35,13 @@ describe('executor: the secrets among the variables', () => {
     expect(secrets.mask(`?p=${encodeURIComponent(value)}`)).to.equal('?p=***');
     expect(secrets.mask(`+ P='it'\\''s "made up" ä\nand has two lines'`)).to.equal("+ P='***'");
     expect(secrets.mask(`+it's "made up" ä\n+and has two lines\n`)).to.equal('+***\n');
+    expect(secrets.mask(`it's "made up" ä and has two lines\n`)).to.equal('***\n');
+  });
+
+  it('include the password of a URL', () => {
+    const url = 'postgres://shop:a-long-made-up-password@db/orders';
+
+    expect(new SecretValues({ DATABASE_URL: url }).mask(url)).to.equal('postgres://shop:***@db/orders');
   });
 
   it('are masked alike however a stream is cut into chunks', () => {
