@@ -184,6 +184,12 @@ const context: Context = {
   },
 };
 
+/** @throws CliError for an argument in which Node.js has replaced bytes that are not UTF-8. */
+function checkArguments(given: readonly string[]): void {
+  const at = given.findIndex((argument) => argument.includes('\uFFFD'));
+  if (at >= 0) throw usageError(`argument ${at + 1} is not text in UTF-8`, 'convert it, or pass a value as a file with --encoding');
+}
+
 /** Runs the command that the arguments name, and ends the process with its exit code. */
 export async function runProgram(create: (context: Context) => Command | Promise<Command>): Promise<void> {
   process.on('uncaughtExceptionMonitor', (error: unknown) => {
@@ -193,6 +199,7 @@ export async function runProgram(create: (context: Context) => Command | Promise
   limitOwnLog();
   const program = await create(context);
   try {
+    checkArguments(process.argv.slice(2));
     await program.parseAsync(process.argv);
     end(exitCodes.ok);
   } catch (error) {

@@ -61,5 +61,7 @@ export async function noteSource({ source: own, type, after, batch }: Submitted,
   if ((served.length === 0 && own?.hadWorkers !== true) || served.some(isOwn)) return;
   if (own === undefined)
     return printer.note(`This folder is in no git repository, so changes begin at the HEAD of a worker in ${served.join(' or ')}`);
-  printer.note(`Changes wait for a worker of ${own.name}. To change another repository, submit in its checkout. For other work, give its worker --types`);
+  printer.note(
+    `Changes wait for a worker of ${own.name}. To change another repository, submit in its checkout. For other work, give its worker --types`,
+  );
 }

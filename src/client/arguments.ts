@@ -3,7 +3,7 @@ import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
 import { flawOfValues, type ValueChanges } from '../core/agent-values.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
-import { exactJsonOf } from '../core/json-value.ts';
+import { exactJsonOf, hiddenContentOf } from '../core/json-value.ts';
 import { isObject } from '../core/object-of.ts';
 import { maxKeyLength, maxPayloadLength, maxValueLength } from '../state/bounds.ts';
 import type { CommandOf } from '../state/commands.ts';
@@ -52,7 +52,12 @@ export function submission(task: TaskSubmission, made: string): CommandOf<'Submi
   checkFields('task', task, taskFields);
   // A node may check the digest, so it covers only what is sent: no null.
   const body: { -readonly [Name in keyof TaskBody]: TaskBody[Name] } = { type: task.type, payload };
-  for (const name of Object.keys(task)) if (optionalFields.has(name)) Reflect.set(body, name, Reflect.get(task, name) ?? undefined);
+  for (const name of Object.keys(task)) {
+    if (!optionalFields.has(name)) continue;
+    const given: unknown = Reflect.get(task, name);
+    checkPlain(name, given);
+    Reflect.set(body, name, given ?? undefined);
+  }
   if (Array.isArray(body.requires)) body.requires = [...body.requires];
   if (Array.isArray(body.race)) body.race = [...body.race];
   if (Array.isArray(body.agreeOn)) body.agreeOn = [...body.agreeOn];
@@ -73,27 +78,37 @@ function checkedBackoff(backoff: NonNullable<TaskBody['backoff']>): TaskBody['ba
 }
 
 /** A command is encoded at the end of the turn. By then its caller may have changed an object for the next call. */
-export const copied = <T>(value: T): T => (isObject(value) ? { ...value } : value);
+export function copied<T>(value: T): T {
+  checkPlain('argument', value);
+  return isObject(value) ? { ...value } : value;
+}
 
 /** @throws QuorateError if the amounts or their units are not valid. */
 export function checkUsage(usage: Usage): void {
+  checkPlain('usage', usage);
   const read = usageField.read([JSON.stringify(usage)], 0);
   if (read instanceof Flaw) throw new QuorateError(failure('invalid_argument', `usage: ${read.detail}`));
 }
 
 /** @throws QuorateError for an unknown field. */
-export const checkAgent = (agent: NewAgent): void => checkFields('agent', agent, agentFields);
+export function checkAgent(agent: NewAgent): void {
+  checkFields('agent', agent, agentFields);
+  for (const [name, given] of Object.entries(agent)) checkPlain(name, given);
+}
 
 /** @throws QuorateError for a name or a value that an agent can't publish. */
 export function checkValues(values: ValueChanges): void {
+  checkPlain('argument', values);
   const flaw = flawOfValues(values);
   if (flaw !== undefined) throw new QuorateError(failure('invalid_argument', flaw));
 }
 
-/** @throws QuorateError if it is no function: the worker would claim tasks, and use up their attempts. */
-export function checkHandler(handler: unknown): void {
-  if (typeof handler !== 'function')
-    throw new QuorateError(failure('invalid_argument', "onTask takes a type and a handler: onTask('resize', async (task) => …)"));
+/** @throws QuorateError for options, and for a handler that is no function, which would use up the tasks' attempts. */
+export function checkHandler(handler: unknown, options: unknown): void {
+  if (typeof handler !== 'function' || options !== undefined)
+    throw new QuorateError(
+      failure('invalid_argument', "onTask takes a type and a handler, and no options: onTask('resize', async (task) => …)"),
+    );
 }
 
 /** @throws QuorateError for a filter that would be ignored, so that all dead tasks would go. */
@@ -177,9 +192,17 @@ export function checkChange(change: KeyChange): void {
 export function checkFields(what: string, given: object, known: readonly string[]): void {
   if (typeof given !== 'object' || given === null)
     throw new QuorateError(failure('invalid_argument', `the ${what} needs an object with fields; known are ${known.join(', ')}`));
+  // An AbortController is fine as options, because its `signal` is read.
+  if (Symbol.iterator in given) checkPlain(what, given);
   const unknown = Object.keys(given).find((field) => !known.includes(field) && Reflect.get(given, field) !== undefined);
   if (unknown === undefined) return;
   throw new QuorateError(failure('invalid_argument', `unknown field ${unknown} of the ${what}; known are ${known.join(', ')}`));
+}
+
+/** @throws QuorateError for an object such as a `Map`, whose content would be ignored. */
+function checkPlain(what: string, given: unknown): void {
+  const hidden = isObject(given) ? hiddenContentOf(given) : undefined;
+  if (hidden !== undefined) throw new QuorateError(failure('invalid_argument', `the ${what} ${hidden}`));
 }
 
 /** JSON text within the cluster's limit. @throws QuorateError */

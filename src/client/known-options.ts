@@ -9,7 +9,8 @@ export type Names<Options> = { readonly [Name in keyof NonNullable<Options>]-?: 
 /** Says what is wrong if `given` has an option that `what` doesn't know. */
 export function flawOfOptions<Options>(what: string, given: Options, known: NoInfer<Names<Options>>): string | undefined {
   if (given === undefined || given === null) return undefined;
-  if (!isObject(given)) return `the options of ${what} must be an object; known are ${Object.keys(known).join(', ')}`;
+  if (!isObject(given) || Symbol.iterator in given)
+    return `the options of ${what} must be a plain object; known are ${Object.keys(known).join(', ')}`;
   for (const name of Object.keys(given))
     if (!Object.hasOwn(known, name) && given[name] !== undefined)
       return `unknown option ${name} of ${what}; known are ${Object.keys(known).join(', ')}`;

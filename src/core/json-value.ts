@@ -71,7 +71,7 @@ function lossInFields(value: object, depth: number): Loss | undefined {
 const kindOf = (value: object): string => Object.prototype.toString.call(value).slice('[object '.length, -1);
 
 /** Says what an object is, if its content is not in its fields. */
-function hiddenContentOf(value: object): string | undefined {
+export function hiddenContentOf(value: object): string | undefined {
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Object.prototype || prototype === null) return undefined;
   if ('then' in value && typeof value.then === 'function') return 'is a promise; wait for its value first';

@@ -168,9 +168,12 @@ export class EventLog {
     this.#completeAfter = dropped.at(-1)?.index ?? this.#completeAfter;
   }
 
-  /** Removes the progress of erased tasks. No other event has a task's own words. */
-  forgetProgress(isErased: (task: TaskId) => boolean): void {
-    this.#events = this.#events.filter((event) => event.kind !== 'task' || !isProgress(event) || !isErased(event.task));
+  /** Removes the progress and the correlation of erased tasks. No other event has a task's own words. */
+  forgetErased(isErased: (task: TaskId) => boolean): void {
+    this.#events = this.#events.flatMap((event) => {
+      if (event.kind !== 'task' || !isErased(event.task)) return event;
+      return isProgress(event) ? [] : { ...event, correlation: undefined };
+    });
     this.#size = this.#events.reduce((size, event) => size + sizeOf(event), 0);
   }
 

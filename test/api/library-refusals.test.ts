@@ -22,7 +22,9 @@ describe('api: the library refuses what it would change or ignore', () => {
 
   const rejected: Readonly<Record<string, () => Promise<unknown>>> = {
     'option approval of tasks.submit': () => client.tasks.submit(task, { approval: 'person' } as never),
-    'options of tasks.submit must be an object': () => client.tasks.submit(task, 'person' as never),
+    'options of tasks.submit must be a plain object': () => client.tasks.submit(task, 'person' as never),
+    'the budget is of the type Map': () => client.tasks.submit({ ...task, budget: new Map([['usd', 1]]) } as never),
+    'the write is of the type Map': () => client.kv.put('key', '', new Map([['ifVersion', 7]]) as never),
     'field dependsOn of the task': () => client.tasks.submit({ ...task, dependsOn: ['other'] } as never),
     'field jitter of the backoff': () => client.tasks.submit({ ...task, backoff: { baseMs: 1, factor: 1, maxMs: 1, jitter: 1 } } as never),
     'field needs of the task': () => client.task(defineTask(task)).submit(1, { needs: ['gpu'] } as never),
@@ -53,6 +55,8 @@ describe('api: the library refuses what it would change or ignore', () => {
     'option state of tasks.list': () => client.tasks.list({}, { state: 'dead' } as never),
     'a list has no limit': () => client.tasks.list({ limit: 1 } as never),
     'option concurrency of createWorker': () => createWorker({ client, agent, concurrency: 4 } as never),
+    'and no options': () =>
+      createWorker({ client, agent }).onTask(...(['t', () => 1, { concurrency: 1 }] as unknown as ['t', TaskHandler])),
     'option endpoint of createClient': () => createClient({ endpoint: node.base } as never),
   };
   for (const [words, call] of Object.entries(thrown)) it(`throws: ${words}`, () => expect(call).to.throw(QuorateError, words));

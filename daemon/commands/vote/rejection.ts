@@ -1,5 +1,5 @@
-const approval = /^(approve|yes)$/i;
-const rejection = /^(reject|no|deny)$/i;
+const approval = /^(approved?|accept(ed)?|yes)$/i;
+const rejection = /^(reject(ed)?|no|deny|denied|declined?|veto)$/i;
 
 /**
  * Whether a script must stop after this option has won. A vote that can be approved has no other success. A choice

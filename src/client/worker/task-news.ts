@@ -1,7 +1,7 @@
 import { maxOutputBytes, maxProgress, maxProgressNoteLength, shortOutputBytes } from '../../state/bounds.ts';
 import { AttemptOutput } from '../../wire/attempt-output.ts';
 import { offsetAfter, pieceOf, textOfPiece } from '../../wire/output.ts';
-import { checkUsage } from '../arguments.ts';
+import { checkUsage, copied } from '../arguments.ts';
 import type { TaskBeatOptions, Usage } from '../types.ts';
 
 /** The news that one renewal of a lease carries. */
@@ -57,7 +57,7 @@ export class TaskNews {
 
   /** @throws QuorateError if an amount or a unit is not valid. */
   setUsage(totals: Usage): void {
-    const usage = { ...this.#usage, ...totals };
+    const usage = { ...this.#usage, ...copied(totals) };
     checkUsage(usage);
     this.#usage = usage;
   }

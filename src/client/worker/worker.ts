@@ -108,8 +108,8 @@ export class Worker {
   ): this;
   /** The type `*` handles all tasks that have no handler of their own. */
   onTask(type: string, handler: TaskHandler): this;
-  onTask(type: string | TaskDefinition, handler: TaskHandler): this {
-    checkHandler(handler);
+  onTask(type: string | TaskDefinition, handler: TaskHandler, options?: unknown): this {
+    checkHandler(handler, options);
     const { surroundings } = this.#client;
     const awaiting = demandingAwaits(handler, surroundings);
     const [name, checked] = typeof type === 'object' ? [type.type, checkedHandler(type, awaiting)] : [type, awaiting];

@@ -64,7 +64,9 @@ const contentParts = z
   .transform((parts) => parts.map(({ type, text }) => (type === 'text' ? text : '')).join(''));
 const choiceBody = z.object({
   finish_reason: words,
-  message: z.object({ content: z.union([z.string(), contentParts]).catch(''), refusal: words, reasoning: words, reasoning_content: words }).catch({ content: '' }),
+  message: z
+    .object({ content: z.union([z.string(), contentParts]).catch(''), refusal: words, reasoning: words, reasoning_content: words })
+    .catch({ content: '' }),
 });
 const completionBody = z.object({ choices: z.array(choiceBody), model: words });
 
@@ -113,7 +115,10 @@ function tokensIn(json: unknown): TokenCounts | undefined {
 const normalEnd = /^(stop|stop_sequence|eos|eos_token|end_turn|complete|)$/i;
 
 function outcomeOfChoice(
-  { finish_reason: reason = '', message: { content, refusal = '', reasoning = '', reasoning_content: apart = '' } }: z.infer<typeof choiceBody>,
+  {
+    finish_reason: reason = '',
+    message: { content, refusal = '', reasoning = '', reasoning_content: apart = '' },
+  }: z.infer<typeof choiceBody>,
   sent: string,
 ): ChatReply {
   if (refusal !== '') return { is: 'task', text: `the model has refused to answer: ${shortenedText(refusal, 500)}` };

@@ -192,7 +192,7 @@ export const finishTool = mcpTool({
     if (outcome === 'wait') return beginWait(input, fence, call).catch(explained);
     const { blocks = [] } = (outcome === 'done' ? await recordOfWork(ask, work).catch(unless('forbidden')) : undefined) ?? {};
     const { state, misfit }: AttemptEnd = await endAttempt(input, fence, agent, ask).catch(explained);
-    if (misfit !== undefined) throw new QuorateError(failure('invalid_argument', `work ${work} is now ${state}, because ${misfit}`));
+    if (misfit !== undefined) throw new QuorateError(failure('wrong_state', `work ${work} is now ${state}, because ${misfit}`));
     const unblocked = [];
     for (const next of blocks.slice(0, maxSuccessors))
       if (((await recordOfWork(ask, next).catch(unless('unknown_task')))?.state ?? 'blocked') !== 'blocked') unblocked.push(next);

@@ -31,7 +31,7 @@ describe('end to end: what the cluster has accepted', function () {
       return payload;
     });
     await worker.start();
-    await client.tasks.submit({ id, type: 'trace', payload, queue: 'brief' });
+    await client.tasks.submit({ id, type: 'trace', payload, queue: 'brief', correlation: payload });
     await client.tasks.result(id);
     await worker.drain();
   }
