@@ -88,9 +88,16 @@ export async function restoreCluster(
   return restored;
 }
 
+const sampledTasks = 1000;
+
 /** A cluster of `dev up` has the founders' token too, but doesn't ask for it. */
-const hadTokens = ({ header: { askedTokens }, state }: Awaited<ReturnType<typeof loadFile>>): boolean =>
-  askedTokens === true || [...state.tokens.all()].some(({ id }) => askedTokens === undefined || id !== 'admin');
+function hadTokens({ header: { askedTokens }, state: { tokens, tasks } }: Awaited<ReturnType<typeof loadFile>>): boolean {
+  if (askedTokens !== undefined) return askedTokens || [...tokens.all()].some(({ id }) => id !== 'admin');
+  // The file of an earlier release doesn't say. But only a node that asks for tokens notes which one gave a command.
+  if ([...tokens.all()].some(({ creator, machine }) => (creator ?? machine) !== undefined)) return true;
+  const { items } = tasks.list({ state: undefined, type: undefined, agent: undefined }, 0, sampledTasks);
+  return items.some(({ history }) => history.some(({ by }) => by !== undefined));
+}
 
 /** Imports the history of a snapshot file, unless it is unwanted or absent. */
 async function historyOf(

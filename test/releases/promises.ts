@@ -270,8 +270,7 @@ for (const { version, commit, stateVersion, programs, data, unfinished = {}, exe
     it('has its snapshot file restored', async () => {
       const [place, port] = [`--data-dir=${join(directory, 'restored')}`, await freeRange(2)];
       await today.run('snapshot', 'restore', join(directory, 'snapshot'), place, `--http-port=${port}`, `--peer-port=${port + 1}`);
-      // The file of an earlier release doesn't say that its cluster asked for no tokens.
-      const node = spawn(process.execPath, [today.executable, 'start', place, '--auth=none'], { stdio: 'ignore' });
+      const node = spawn(process.execPath, [today.executable, 'start', place], { stdio: 'ignore' });
       try {
         await expectStored(`http://127.0.0.1:${port}`);
       } finally {

@@ -85,15 +85,16 @@ describe('daemon: snapshot restore', () => {
     expect(err).to.contain('--recovery-keys');
   });
 
-  for (const [cluster, askedTokens, ids, asksTokens] of [
+  for (const [cluster, askedTokens, ids, asksTokens, creator] of [
     ['asked for tokens', true, [], true],
     ['has made a token', false, ['admin', 'worker'], true],
-    ["had the founders' token, in a file of an earlier release", undefined, ['admin'], true],
+    ['has used a token, in a file of an earlier release', undefined, ['admin', 'worker'], true, 'admin'],
+    ['has used no token, in a file of an earlier release', undefined, ['admin', 'worker'], false],
     ["never asked for the founders' token", false, ['admin'], false],
   ] as const)
     it(`asks for ${asksTokens ? 'tokens' : 'no token'} if the saved cluster ${cluster}`, async () => {
       const saved = await loadFile(file);
-      for (const id of ids) saved.state.tokens.put({ ...foundingToken('0'.repeat(64)), id });
+      for (const id of ids) saved.state.tokens.put({ ...foundingToken('0'.repeat(64)), id, creator });
       const node = { name: 'node-1', httpHost: '127.0.0.1', httpPort: 1, peerHost: '127.0.0.1', peerPort: 2 };
 
       await restoreCluster({ file, dataDir, ...node }, async () => ({ ...saved, header: { ...saved.header, askedTokens } }));
