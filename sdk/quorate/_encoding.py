@@ -69,7 +69,8 @@ def _plain(value: Any) -> Any:
     if not isinstance(value, type):
         if hasattr(type(value), "model_dump_json"):
             # Pydantic writes null for NaN and infinity.
-            _refuse_infinite(value.model_dump())
+            if hasattr(value, "model_dump"):
+                _refuse_infinite(value.model_dump())
             return json.loads(value.model_dump_json())
         # Pydantic 1
         if hasattr(type(value), "__fields__") and hasattr(type(value), "json"):

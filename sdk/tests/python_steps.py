@@ -396,6 +396,19 @@ def test_a_dataclass_and_a_model_become_json() -> None:
     equal(end_of("billing", lambda task, ctx: [bill, ctx.step("a", lambda: bill)["due"]]).result, [plain, plain["due"]])
 
 
+def test_a_value_that_json_lacks_kills_its_task_and_names_its_field() -> None:
+    class Model:
+        def model_dump(self) -> dict[str, float]:
+            return {"mean": float("nan")}
+
+        def model_dump_json(self) -> str:
+            return '{"mean": null}'
+
+    for type, part in (("with-set", {1}), ("with-nan", Model())):
+        error = end_of(type, lambda task, ctx, part=part: {"rows": [part]}).error
+        equal("result.rows.0" in error, True)
+
+
 def test_handlers_see_the_context_variables_of_run() -> None:
     tenant: ContextVar[str] = ContextVar("tenant")
 

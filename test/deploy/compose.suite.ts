@@ -54,7 +54,8 @@ describe('compose.yaml', () => {
     await operator.run(linesOf('deploy', 'More nodes with Compose'));
     await operator.waitFor('[ $(cli member list -o table | grep -c voter) = 4 ]');
     await operator.run('docker compose down');
-    const wipe = 'find cluster/node-[123] -mindepth 1 -maxdepth 1 ! -name key ! -name node.toml ! -name genesis.json -exec rm -r {} +';
+    const wipe =
+      'find cluster/node-[123] -mindepth 1 -maxdepth 1 ! -name key ! -name node.toml ! -name genesis.json ! -name "*.pem" -exec rm -r {} +';
 
     await operator.run(`docker compose run --rm --entrypoint sh cli -c '${wipe}'; docker compose up --detach node-1 node-2 node-3`);
 

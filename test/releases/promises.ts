@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { defined } from '../../src/core/assert.ts';
+import { allDeadTasks } from '../../src/tasks/limits.ts';
 import { verifyCertificate } from '../../src/verify/index.ts';
 import { buildCommit } from '../../tools/build/built-commit.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
@@ -123,6 +124,8 @@ const fleeting = /^(lastSeenMs|heardBy|reported(Ms)?|evidence|expiresInMs|waitsF
 /** The fields of `before` that `now` has lost or changed. New fields are no change. */
 function changes(before: unknown, now: unknown, compared: keyof Seen, path = ''): readonly string[] {
   if (before === undefined || (compared === 'shapes' && (before === null || now === null))) return [];
+  // State version 10 lifts the former default limit on a queue's dead tasks.
+  if (path.endsWith('.dead.keep') && before === 1000 && now === allDeadTasks) return [];
   if (typeof before !== 'object' || typeof now !== 'object' || before === null || now === null) {
     const isKept = compared === 'values' ? before === now : typeof before === typeof now;
     return isKept ? [] : [`${path} was ${JSON.stringify(before)}, and is ${JSON.stringify(now)}`];
