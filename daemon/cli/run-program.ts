@@ -186,7 +186,9 @@ const context: Context = {
 
 /** @throws CliError for an argument in which Node.js has replaced bytes that are not UTF-8. */
 function checkArguments(given: readonly string[]): void {
-  const at = given.findIndex((argument) => argument.includes('\uFFFD'));
+  // `lock` passes on the bytes of its command.
+  const own = given.includes('--') ? given.slice(0, given.indexOf('--')) : given;
+  const at = own.findIndex((argument) => argument.includes('\uFFFD'));
   if (at >= 0) throw usageError(`argument ${at + 1} is not text in UTF-8`, 'convert it, or pass a value as a file with --encoding');
 }
 

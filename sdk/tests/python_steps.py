@@ -404,9 +404,9 @@ def test_a_value_that_json_lacks_kills_its_task_and_names_its_field() -> None:
         def model_dump_json(self) -> str:
             return '{"mean": null}'
 
-    for type, part in (("with-set", {1}), ("with-nan", Model())):
-        error = end_of(type, lambda task, ctx, part=part: {"rows": [part]}).error
-        equal("result.rows.0" in error, True)
+    with_set = end_of("with-set", lambda task, ctx: {"rows": [{1}]})
+    with_nan = end_of("with-nan", lambda task, ctx: {"rows": [Model()]})
+    equal(["result.rows.0" in each.error for each in (with_set, with_nan)], [True, True])
 
 
 def test_handlers_see_the_context_variables_of_run() -> None:

@@ -62,7 +62,7 @@ export const positionalCalls: Program = async (run) => {
   await using client = await connect(run);
   const { agents, tasks, kv } = client;
   const { generation } = await agents.register({ id: name, capabilities: [name], concurrency: 3, ttlMs: 300_000 });
-  await tasks.submitAll(['other', 'mine', 'mine'].map((type, i) => ({ id: `${name}-${i}`, type, requires: [name], comment: 'own' })));
+  await tasks.submitAll(['other', 'mine', 'mine'].map((type, i) => ({ id: `${name}-${i}`, type, requires: [name] })));
   const claimed = await agents.claim(name, generation, 2, waitMs, ['mine']);
   const { taskId, fence } = defined(claimed[0], 'a task is claimed');
   const shapes = [
