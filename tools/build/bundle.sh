@@ -6,7 +6,7 @@ set -e
 rm -rf dist/bundle dist/metafiles
 esbuild daemon/main.ts daemon/launch.ts daemon/bench/gossip-hosts.ts daemon/bench/idle-agents.ts \
   daemon/bench/queue-worker.ts daemon/node/faults/reviver.ts src/executor/process/reaper.ts \
-  src/executor/process/deadline-keeper.ts src/node/work/schema-checker.ts \
+  src/executor/process/deadline-keeper.ts \
   --bundle --splitting --format=esm --platform=node --target=node26 \
   --external:level --external:msgpackr \
   --minify-syntax --minify-whitespace --line-limit=200 \
@@ -29,6 +29,9 @@ if LC_ALL=C grep -n '[^[:print:][:space:][:cntrl:]]' dist/bundle/daemon.js >&2; 
   echo 'dist/bundle/daemon.js has characters beyond ASCII in the lines above: write them as \uXXXX' >&2
   exit 1
 fi
+# The thread that checks results against schemas, as one script.
+esbuild src/node/work/schema-checker.ts --bundle --format=cjs --platform=node --target=node26 --minify \
+  --outfile=dist/bundle/schema-checker.cjs --metafile=dist/metafiles/schema-checker.json --log-level=warning
 # The dashboard. The names of its files have a hash of their content, so that browsers may keep them.
 rm -rf dist/ui
 esbuild ui/main.tsx ui/style.css --bundle --splitting --format=esm --target=es2023 --minify --chunk-names=chunk-[hash] \

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { failure } from '../../core/errors.ts';
 import { type OnVerdict, type ResultChecker, type ResultToCheck, refusalOfMisfit } from './result-gate.ts';
@@ -17,6 +18,8 @@ const lengthOf = ({ schema, result }: ResultToCheck): number => 1024 + schema.le
 
 /** Checks results against their schemas in a thread, so that no user's schema can hold up the node. */
 export class SchemaThread {
+  /** Read at the start, because an upgrade may remove the package under a running node. */
+  readonly #program = readFileSync(new URL('../bundle/schema-checker.cjs', import.meta.resolve('quorate')));
   /** The thread answers in this order. */
   readonly #waiting: Waiting[] = [];
   #waitingLength = 0;
@@ -44,8 +47,11 @@ export class SchemaThread {
   }
 
   #start(): Worker {
-    const program = new URL('./schema-checker.js', import.meta.url);
-    const thread = new Worker(program, { execArgv: [], resourceLimits: { maxOldGenerationSizeMb: maxHeapMb } });
+    const thread = new Worker(this.#program.toString(), {
+      eval: true,
+      execArgv: [],
+      resourceLimits: { maxOldGenerationSizeMb: maxHeapMb },
+    });
     thread.on('message', (flaw: string | undefined) => this.#answer(flaw));
     thread.on('error', (error: NodeJS.ErrnoException) => {
       if (thread !== this.#thread) return;
