@@ -26,6 +26,7 @@ export class ReleaseCopy {
     cpSync(join(root, 'package.json'), join(directory, 'package.json'));
     symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'));
     const outdir = join(directory, 'dist/bundle');
+    cpSync(join(root, 'dist/bundle/schema-checker.cjs'), join(outdir, 'schema-checker.cjs'));
     const common = { outdir, bundle: true, platform: 'node', target: 'node26', minifyWhitespace: true } as const;
     await build({ ...common, entryPoints: [join(root, 'dist/daemon/launch.js')], format: 'esm' });
     await build({
