@@ -31,7 +31,7 @@ describe('api: a request that makes thousands of commands', () => {
 
 describe('api: writes that the log may answer together', () => {
   let calls: string[] = [];
-  const submit = async () => ({ ok: true, index: calls.push('submit') });
+  const submit = async () => ({ ok: true, index: calls.push('submit'), value: { kind: 'none' } });
   const turn = async () => calls.push('turn');
   const node = {
     submit,
