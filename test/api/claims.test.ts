@@ -136,9 +136,11 @@ describe('api: claims over HTTP', () => {
 
     const { port, hostname } = new URL(local.base);
     const body = JSON.stringify({ generation, task: 'picked' });
-    connect(Number(port), hostname)
-      .end(`POST /v1/agents/picky/claims HTTP/1.1\r\nhost: ${hostname}\r\ncontent-length: ${body.length}\r\n\r\n${body}`)
-      .resume();
+    const socket = connect(Number(port), hostname);
+    // The node drops a connection that ends before it knows the owner.
+    socket.write(`GET /v1/status HTTP/1.1\r\nhost: ${hostname}\r\n\r\n`);
+    await once(socket, 'data');
+    socket.end(`POST /v1/agents/picky/claims HTTP/1.1\r\nhost: ${hostname}\r\ncontent-length: ${body.length}\r\n\r\n${body}`).resume();
 
     const task = await until('the task to return', () => tasksOf('picked').find(({ state, fence }) => state === 'pending' && fence > 0));
     expect(task).to.include({ attempt: 0, releases: 0 });

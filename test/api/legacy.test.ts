@@ -75,13 +75,6 @@ describe('api: the forms of release 0.1.0', () => {
     expect(await client.kv.get('..')).to.include({ value: 'up' });
   });
 
-  it("ignores a field of the program's own with a warning", async () => {
-    const [task, warned] = [{ type: 't', comment: 'mine' }, once(process, 'warning')];
-
-    expect(await client.tasks.submit(task)).to.include({ created: true });
-    expect(String(await warned)).to.include('ignores the field comment');
-  });
-
   it('obeys a condition in a header or in the body of a DELETE, and ignores other fields there', async () => {
     const putIf = async (name: string, tag: string) => (await ask('PUT', 'kv/c', { value: 'v' }, { [name]: tag })).status;
 

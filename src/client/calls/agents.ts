@@ -2,7 +2,7 @@ import type { AgentValues, ValueChanges } from '../../core/agent-values.ts';
 import { defaultTtlMs } from '../../state/bounds.ts';
 import { failedWith, nodeTooOld, ofKind } from '../answers.ts';
 import { agentNamed, checkAgent, checkGeneration, checkValues, inPath, isJudge } from '../arguments.ts';
-import { type LegacyAnswer, withPositionalClaim } from '../legacy.ts';
+import type { LegacyAnswer } from '../legacy.ts';
 import type {
   AgentQuery,
   AgentRecord,
@@ -25,70 +25,69 @@ type Left = { index: number } & LegacyAnswer;
 /** Sends a heartbeat, possibly in one message with those of other agents. */
 type SendBeat = (beat: [id: string, generation: number, report: AgentReport], options: CallOptions) => Promise<HeartbeatAnswer>;
 
-export const agentCalls = (via: Requester, sendBeat: SendBeat) =>
-  withPositionalClaim({
-    /**
-     * Registers the agent. If the name was registered before, requests of its earlier holders are rejected from then
-     * on.
-     */
-    register: (agent: NewAgent, options: WriteOptions = {}): Promise<Registered> => register(via, agent, options),
-    heartbeat: (id: string, generation: number, report: AgentReport = {}, options: CallOptions = {}): Promise<HeartbeatAnswer> =>
-      sendBeat([id, generation, report], { ...options, cell: options.cell ?? via.cells.cellOfAgent(id) }),
-    /**
-     * Publishes small values of the agent by gossip, without a leader, and returns all that it has. Null removes a
-     * value. Without `generation`, the values are for the latest registration.
-     */
-    publish: async (id: string, values: ValueChanges, { generation, ...options }: RegisteredOptions = {}): Promise<AgentValues> => {
-      checkGeneration(generation);
-      checkValues(values);
-      const path = `/v1/agents/${inPath(id)}/values`;
-      const answer = await via
-        .send<{ values: AgentValues }>('POST', path, { generation, values }, options, { cell: options.cell })
-        .catch((error: unknown) => {
-          // An agent that the node doesn't know is `unknown_agent`, so the route is missing.
-          throw failedWith(error, 'not_found') ? nodeTooOld('publish', error) : error;
-        });
-      return answer.values;
-    },
-    /**
-     * Waits up to `waitMs` (an hour at most) for tasks, only of these types if any are given. Aborting the signal
-     * withdraws the claim at the node; tasks assigned just before are still returned.
-     */
-    claim: claimCall(via),
-    /**
-     * Calls `listener` when messages wait for the agent, until the returned function is called. The next heartbeat
-     * fetches them.
-     */
-    onCalled: (id: string, listener: (inherited: unknown) => void): (() => void) => {
-      const hear = (agent: unknown, inherited: unknown): void => {
-        if (agent === id) listener(inherited);
-      };
-      via.cells.onCall.add(hear);
-      return () => void via.cells.onCall.delete(hear);
-    },
-    /**
-     * Drains the agent: it gets no new tasks and may finish those it holds. With `generation`, fails with
-     * `stale_generation` if the name was registered again since.
-     */
-    drain: (id: string, options: DrainOptions = {}): Promise<Left> => leave(via, 'DrainAgent', id, options),
-    /** Removes the agent. Its tasks are requeued. `generation` as in `drain`. */
-    deregister: (id: string, options: RegisteredOptions = {}): Promise<Left> => leave(via, 'DeregisterAgent', id, options),
-    /** Marks the agent down at once, so that its tasks move. Call it only if none of the agent's work still runs. */
-    reportCrash: async (id: string, generation: number, options: WriteOptions = {}): Promise<{ index: number }> => {
-      checkGeneration(generation);
-      const { index } = await via.write({ op: 'DeregisterAgent', agent: agentNamed(id), generation, crashed: true }, options);
-      return { index };
-    },
-    /** Ends the rest of the agent, and that of its whole account. */
-    wake: (id: string, options: WriteOptions = {}): Promise<{ index: number }> =>
-      via.send('POST', `/v1/agents/${inPath(id)}/wake`, undefined, options),
-    get: (id: string, options: ReadOptions = {}): Promise<AgentRecord> => via.get(`/v1/agents/${inPath(id)}`, options),
-    /** All agents that match, fetched page by page. */
-    list: (query: AgentQuery = {}, options: ReadOptions = {}): AsyncGenerator<AgentRecord> => {
-      const [all, any, none] = [query.all, query.any, query.none].map((names) => names?.join(','));
-      return via.list('/v1/agents', options, { ...query, all, any, none, where: labelQuery(query.where) });
-    },
-  });
+export const agentCalls = (via: Requester, sendBeat: SendBeat) => ({
+  /**
+   * Registers the agent. If the name was registered before, requests of its earlier holders are rejected from then
+   * on.
+   */
+  register: (agent: NewAgent, options: WriteOptions = {}): Promise<Registered> => register(via, agent, options),
+  heartbeat: (id: string, generation: number, report: AgentReport = {}, options: CallOptions = {}): Promise<HeartbeatAnswer> =>
+    sendBeat([id, generation, report], { ...options, cell: options.cell ?? via.cells.cellOfAgent(id) }),
+  /**
+   * Publishes small values of the agent by gossip, without a leader, and returns all that it has. Null removes a
+   * value. Without `generation`, the values are for the latest registration.
+   */
+  publish: async (id: string, values: ValueChanges, { generation, ...options }: RegisteredOptions = {}): Promise<AgentValues> => {
+    checkGeneration(generation);
+    checkValues(values);
+    const path = `/v1/agents/${inPath(id)}/values`;
+    const answer = await via
+      .send<{ values: AgentValues }>('POST', path, { generation, values }, options, { cell: options.cell })
+      .catch((error: unknown) => {
+        // An agent that the node doesn't know is `unknown_agent`, so the route is missing.
+        throw failedWith(error, 'not_found') ? nodeTooOld('publish', error) : error;
+      });
+    return answer.values;
+  },
+  /**
+   * Waits up to `waitMs` (an hour at most) for tasks, only of these types if any are given. Aborting the signal
+   * withdraws the claim at the node; tasks assigned just before are still returned.
+   */
+  claim: claimCall(via),
+  /**
+   * Calls `listener` when messages wait for the agent, until the returned function is called. The next heartbeat
+   * fetches them.
+   */
+  onCalled: (id: string, listener: (inherited: unknown) => void): (() => void) => {
+    const hear = (agent: unknown, inherited: unknown): void => {
+      if (agent === id) listener(inherited);
+    };
+    via.cells.onCall.add(hear);
+    return () => void via.cells.onCall.delete(hear);
+  },
+  /**
+   * Drains the agent: it gets no new tasks and may finish those it holds. With `generation`, fails with
+   * `stale_generation` if the name was registered again since.
+   */
+  drain: (id: string, options: DrainOptions = {}): Promise<Left> => leave(via, 'DrainAgent', id, options),
+  /** Removes the agent. Its tasks are requeued. `generation` as in `drain`. */
+  deregister: (id: string, options: RegisteredOptions = {}): Promise<Left> => leave(via, 'DeregisterAgent', id, options),
+  /** Marks the agent down at once, so that its tasks move. Call it only if none of the agent's work still runs. */
+  reportCrash: async (id: string, generation: number, options: WriteOptions = {}): Promise<{ index: number }> => {
+    checkGeneration(generation);
+    const { index } = await via.write({ op: 'DeregisterAgent', agent: agentNamed(id), generation, crashed: true }, options);
+    return { index };
+  },
+  /** Ends the rest of the agent, and that of its whole account. */
+  wake: (id: string, options: WriteOptions = {}): Promise<{ index: number }> =>
+    via.send('POST', `/v1/agents/${inPath(id)}/wake`, undefined, options),
+  get: (id: string, options: ReadOptions = {}): Promise<AgentRecord> => via.get(`/v1/agents/${inPath(id)}`, options),
+  /** All agents that match, fetched page by page. */
+  list: (query: AgentQuery = {}, options: ReadOptions = {}): AsyncGenerator<AgentRecord> => {
+    const [all, any, none] = [query.all, query.any, query.none].map((names) => names?.join(','));
+    return via.list('/v1/agents', options, { ...query, all, any, none, where: labelQuery(query.where) });
+  },
+});
 
 async function register(via: Requester, agent: NewAgent, options: WriteOptions): Promise<Registered> {
   checkAgent(agent);

@@ -13,7 +13,7 @@ import { judged } from './judged-build.ts';
 const talkativeTool = `#!/usr/bin/env node
 const { execSync } = require('node:child_process');
 if (!process.argv.includes('--output-format')) process.exit(console.log('2.0.0'));
-const seen = execSync('env; git stash show -p; git log --all -p; cat "$(git rev-parse --git-common-dir)"/refs/stash; true', { stdio: 'pipe' });
+const seen = execSync('env; git cat-file --batch-all-objects --batch | grep -a canary; true', { stdio: 'pipe' });
 require('node:fs').writeFileSync('changed.txt', 'changed');
 const text = 'The tool has seen ' + seen;
 const print = (event) => console.log(JSON.stringify({ ...event, session_id: 'talk' }));
@@ -102,7 +102,8 @@ export class Journeys {
     await this.run('quorate task submit trace --id traced --payload 1 --wait');
     await this.machine.must('quorate task submit trace --id mistake --payload @mistake.json --wait');
     await this.run('quorate history erase mistake');
-    await this.run('quorate audit export audit.ndjson; cat audit.ndjson');
+    const audit = await this.machine.must('quorate audit export audit.ndjson; cat audit.ndjson');
+    this.printed.push(audit.replaceAll(/(?<="data":")[^"]+/g, (data) => Buffer.from(data, 'base64').toString()));
   }
 
   /** "Any list overnight". */
@@ -121,7 +122,7 @@ export class Journeys {
     this.write('changes.txt', 'Change something\n');
     await this.run('cd shop; git init -q; git add .; git commit -qm Begin');
     this.write('shop/notes.txt', this.plant('a stash'));
-    const check = `--check 'set -x; env; git stash show -p; git log --all -p; true'`;
+    const check = `--check 'set -x; env; git stash show -p; true'`;
     await this.run(`cd shop; git stash -q; quorate agent run --detach --id coder --preset claude --worktree --sandbox-tool ${check}`);
     await this.run('cd shop; quorate task submit fix --from ../changes.txt --id night --wait; quorate task output night-1');
     return await this.machine.must('cd shop; git log --branches --patch');
