@@ -9,6 +9,10 @@ import { systemTimers } from '../../src/core/system-time.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { localNode } from '../support/api/local-node.ts';
 
+/** The route at a node that has these parts, and a long log. */
+const routesAt = (parts: object) =>
+  eventRoutes({ genesis: () => ({ clusterId: 'c' }), status: () => ({ appliedIndex: 1_000_000 }), ...parts } as unknown as NodeService);
+
 /** A reader that takes nothing. */
 class IdleReader extends EventEmitter {
   writableLength = 0;
@@ -35,7 +39,7 @@ describe('api: readers of events', () => {
     };
     const status = () => ({ appliedIndex: 1 });
     const node = { onRemoved() {}, subscribe, status, isRemoved: false } as unknown as NodeService;
-    const [events] = eventRoutes(node);
+    const [events] = routesAt(node);
     const connections: AbortController[] = [];
     const read = (): IdleReader => {
       const raw = new IdleReader();
@@ -72,7 +76,7 @@ describe('api: readers of events', () => {
     const raw = Object.assign(new IdleReader(), { write: (text: string | Buffer) => overHttp.push(text.toString()) });
     const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
     const context = { header: () => undefined, by: 'reader', check() {}, refusal() {}, signal: connection.signal, reply } as never;
-    void eventRoutes(node)[0]?.handle({ params: {}, query: { from: '7' }, body: undefined }, context);
+    void routesAt(node)[0]?.handle({ params: {}, query: { from: '7' }, body: undefined }, context);
     const send = (bytes: Uint8Array): void => void overStream.push(Buffer.from(bytes).toString());
     new EventFeed(node, eventTurns(systemTimers).of(''), { from: 7, ts: 0, kinds: [] }, send, () => {}).goOn();
 
@@ -100,9 +104,9 @@ describe('api: readers of events', () => {
       const connection = new AbortController();
       const raw = Object.assign(new IdleReader(), { write: (more: string | Buffer) => (text += more.toString()) });
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
-      const header = (): string | undefined => text.match(/(?<=^id: ).*/gm)?.at(-1);
+      const header = (name: string): string | undefined => (name === 'last-event-id' ? text.match(/(?<=^id: ).*/gm)?.at(-1) : undefined);
       const context = { header, by: 'reader', check() {}, refusal() {}, signal: connection.signal, reply } as never;
-      void eventRoutes(node)[0]?.handle({ params: {}, query: {}, body: undefined }, context);
+      void routesAt(node)[0]?.handle({ params: {}, query: {}, body: undefined }, context);
       meanwhile();
       connection.abort();
     };
@@ -115,44 +119,44 @@ describe('api: readers of events', () => {
     expect(text.match(/noticed-\d+/g)).to.eql(['noticed-100', 'noticed-200', 'noticed-300']);
   });
 
-  it('have a limit, of which one client may use half', () => {
+  it('have a limit, of which one client may use half', async () => {
     const node = { onRemoved() {}, subscribe: () => () => {}, status: () => ({ appliedIndex: 1 }), isRemoved: false };
-    const [events] = eventRoutes(node as unknown as NodeService);
-    const read = (by: string): AbortController => {
+    const [events] = routesAt(node);
+    const read = async (by: string): Promise<AbortController> => {
       const connection = new AbortController();
       const raw = new IdleReader();
       connection.signal.addEventListener('abort', () => raw.emit('close'));
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
       const context = { header: () => undefined, by, refusal() {}, signal: connection.signal, reply } as never;
-      void events?.handle({ params: {}, query: {}, body: undefined }, context);
+      await events?.handle({ params: {}, query: {}, body: undefined }, context);
       return connection;
     };
 
-    const greedy = Array.from({ length: 2048 }, () => read('greedy'));
+    const greedy = await Promise.all(Array.from({ length: 2048 }, () => read('greedy')));
 
-    expect(() => read('greedy')).to.throw('too many readers');
-    greedy.push(read('other'));
+    expect(await read('greedy').catch(String)).to.include('too many readers');
+    greedy.push(await read('other'));
     greedy[0]?.abort();
-    greedy.push(read('greedy'));
+    greedy.push(await read('greedy'));
     for (const connection of greedy) connection.abort();
   });
 
-  it('count until they have taken their part of what they have missed', () => {
+  it('count until they have taken their part of what they have missed', async () => {
     const missed = [1, 2].map((index) => ({ kind: 'key', index, ts: 1, key: 'k' }));
-    const [events] = eventRoutes({ onRemoved() {}, eventsAfter: () => missed } as unknown as NodeService);
-    const read = (by: string): IdleReader => {
+    const [events] = routesAt({ onRemoved() {}, eventsAfter: () => missed });
+    const read = async (by: string): Promise<IdleReader> => {
       const raw = Object.assign(new IdleReader(), { writableLength: 2 ** 24 - 100 });
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
       const context = { header: () => undefined, by, refusal() {}, signal: new AbortController().signal, reply } as never;
-      void events?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
+      await events?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
       return raw;
     };
 
-    const greedy = Array.from({ length: 2048 }, () => read('greedy'));
+    const greedy = await Promise.all(Array.from({ length: 2048 }, () => read('greedy')));
 
-    expect(() => read('greedy')).to.throw('too many readers');
+    expect(await read('greedy').catch(String)).to.include('too many readers');
     greedy[0]?.emit('close');
-    expect([read('greedy').isEnded, read('other').isEnded]).to.deep.equal([true, true]);
+    expect([(await read('greedy')).isEnded, (await read('other')).isEnded]).to.deep.equal([true, true]);
   });
 
   it('sends no more of what a reader has missed than it may leave unread, and lets it ask for the rest', () => {
@@ -163,32 +167,34 @@ describe('api: readers of events', () => {
     const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}), request: { ip: '' } });
 
     const context = { header: () => undefined, refusal() {}, signal: connection.signal, reply } as never;
-    void eventRoutes(node)[0]?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
+    void routesAt(node)[0]?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
     connection.abort();
 
     expect(raw).to.include({ isCutOff: false, isEnded: true });
     expect(raw.writableLength).to.be.lessThan(18 * 2 ** 20);
   });
 
-  it('of one client hold no more than its share of bytes, however many ask for the past, and another is served', () => {
+  it('of one client hold no more than its share of bytes, however many ask for the past, and another is served', async () => {
     const missed = Array.from({ length: 600 }, (_, i) => ({ kind: 'key', index: 1 + Math.floor(i / 300), ts: 1, key: '€'.repeat(900) }));
     const node = { onRemoved() {}, subscribe: () => () => {}, eventsAfter: () => missed };
-    const [events] = eventRoutes(node as unknown as NodeService);
-    const read = (by: string): number => {
+    const [events] = routesAt(node);
+    const read = async (by: string): Promise<number> => {
       const raw = new IdleReader();
       const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
       const context = { header: () => undefined, by, refusal() {}, signal: AbortSignal.abort(), reply } as never;
-      void events?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
+      await events?.handle({ params: {}, query: { from: '0' }, body: undefined }, context);
       return raw.writableLength;
     };
     let held = 0;
 
-    expect(() => {
-      for (let reader = 0; reader < 200; reader++) held += read('greedy');
-    }).to.throw('too many events unread');
+    const readOften = async (): Promise<void> => {
+      for (let reader = 0; reader < 200; reader++) held += await read('greedy');
+    };
+
+    expect(await readOften().catch(String)).to.include('too many events unread');
 
     expect(held / 2 ** 20).to.be.within(120, 132);
-    expect(read('other')).to.be.above(600 * 2700);
+    expect(await read('other')).to.be.above(600 * 2700);
   });
 
   it('hold no more than their own bytes while they are behind', () => {
@@ -198,7 +204,7 @@ describe('api: readers of events', () => {
     const raw = Object.assign(new IdleReader(), { writableLength: 1, write: (bytes: unknown) => written.push(bytes) });
     const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
     const context = { header: () => undefined, by: 'reader', check() {}, refusal() {}, signal: connection.signal, reply } as never;
-    void eventRoutes(node as unknown as NodeService)[0]?.handle({ params: {}, query: {}, body: undefined }, context);
+    void routesAt(node)[0]?.handle({ params: {}, query: {}, body: undefined }, context);
 
     log.append([{ kind: 'key', index: 2, key: 'k' } as NodeEvent]);
     connection.abort();
@@ -209,7 +215,7 @@ describe('api: readers of events', () => {
   it('take turns by the bytes that they are told', () => {
     const log = new EventLog(0);
     const node = { onRemoved() {}, subscribe: log.subscribe.bind(log), status: () => ({ appliedIndex: 1 }) };
-    const [events] = eventRoutes(node as unknown as NodeService);
+    const [events] = routesAt(node);
     const connection = new AbortController();
     setMaxListeners(40, connection.signal);
     const readers = Array.from({ length: 40 }, () => new IdleReader());
@@ -233,7 +239,8 @@ describe('api: readers of events', () => {
       (service) =>
         new Proxy(service, {
           get(_, name: keyof NodeService) {
-            const value: unknown = name === 'eventsAfter' ? eventsAfter : service[name];
+            const status = () => ({ ...service.status(), appliedIndex: missed.length });
+            const value: unknown = name === 'eventsAfter' ? eventsAfter : name === 'status' ? status : service[name];
             return typeof value === 'function' ? value.bind(service) : value;
           },
         }),

@@ -53,7 +53,8 @@ export function eventRoutes(node: NodeService): Route[] {
         const last = /^(\d{1,16})(?:\.(\d{1,16}))?$/.exec(header('last-event-id') ?? '');
         const given = last === null ? from : Number(last[1]);
         const { clusterId } = node.genesis();
-        const isStranger = (header(clusterHeader) ?? clusterId) !== clusterId || (await isOfAnotherLog(node, given ?? 0));
+        const isAhead = given !== undefined && given > node.status().appliedIndex;
+        const isStranger = (header(clusterHeader) ?? clusterId) !== clusterId || (isAhead && (await isOfAnotherLog(node, given)));
         const start = isStranger ? 0 : given;
         const startTs = isStranger ? 0 : Number(last?.[2] ?? 0);
         let place = start === undefined ? { index: node.status().appliedIndex, ts: Date.now() } : { index: start, ts: startTs };
@@ -147,7 +148,9 @@ export function eventRoutes(node: NodeService): Route[] {
           raw.end();
         };
         open.add(end);
-        signal.addEventListener('abort', end);
+        // The reader may have left while the node asked the leader.
+        if (signal.aborted) end();
+        else signal.addEventListener('abort', end);
         if (asked.has('row')) rows.join(tellRows);
         if (signal.aborted) end();
         return { body: undefined };
