@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { Command, Help, type HelpConfiguration, Option } from 'commander';
+import { Command, Help, Option } from 'commander';
 import { encodingNamed, wholeNumber } from './cli/arguments.ts';
 import { readAsTyped } from './cli/flag-reading.ts';
 import { failIfMissing } from './cli/missing-cells.ts';
@@ -27,7 +27,6 @@ export async function programOf(groups: Groups, given: Context, args: readonly s
       writeErr: (text) => context.err(text),
       outputError: () => {},
     })
-    .configureHelp(withoutAliases)
     .addHelpCommand(
       new Command('help')
         .argument('[command]')
@@ -88,20 +87,14 @@ function withOptionsLast(command: Command, help: Help): string {
   return `${sections.toSorted((a, b) => rank(a) - rank(b)).join('\n\n')}\n`;
 }
 
-/** Aliases keep working, but the help shows each command by one name. */
-const withoutAliases: HelpConfiguration = {
-  subcommandTerm: (command) => new Help().subcommandTerm(command).replace(`|${command.alias()}`, ''),
-  commandUsage: (command) => new Help().commandUsage(command).replace(`|${command.alias()}`, ''),
-};
-
 const ownVersion = (): string => {
   const { version }: { readonly version: string } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
   return version;
 };
 
-/** Commands that read the replicated state and take --consistency. `worker` leaves the check to `agent`. */
+/** Commands that read the replicated state and take --consistency. */
 const reads =
-  /^(agent (get|list|query|messages)|(token|reservation|machine) list|swarm (list|members)|task (get|list|wait|submit|results|tree|output)|batch (submit|results)|worker|queue stats|history (list|get|stats|export)|(batch|dlq|queue|group|schedule) (get|list)|route (list|test)|layout show|waiting|lock|(kv|session) (get|list|watch)|explain (agent|task|lock)|vote (decisions|epoch))$/;
+  /^(agent (get|list|query|messages)|(token|reservation|machine) list|swarm (list|members)|task (get|list|wait|submit|results|tree|output)|batch (submit|results)|queue stats|history (list|get|stats|export)|(batch|dlq|queue|group|schedule) (get|list)|route (list|test)|layout show|waiting|lock|(kv|session) (get|list|watch)|explain (agent|task|lock)|vote (decisions|epoch))$/;
 
 /** Returns for example `kv get`. */
 function pathOf(command: Command): string {

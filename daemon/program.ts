@@ -7,7 +7,7 @@ const groups: Groups = {
   'Every day:': {
     dev: async () => (await import('./commands/dev.ts')).addDevCommands,
     task: async () => (await import('./commands/task/task.ts')).addTaskCommands,
-    'agent worker': async () => (await import('./commands/worker.ts')).addAgentAndWorkerCommands,
+    agent: async () => (await import('./commands/agent/agent.ts')).addAgentCommands,
     status: async () => (await import('./commands/status.ts')).addStatusCommands,
     history: async () => (await import('./commands/history/history.ts')).addHistoryCommands,
     ui: async () => (await import('./commands/ui/ui.ts')).addUiCommand,
@@ -65,7 +65,7 @@ const groups: Groups = {
     autopilot: async () => (await import('./commands/autopilot.ts')).addAutopilotCommands,
     upgrade: async () => (await import('./commands/upgrade.ts')).addUpgradeCommands,
     snapshot: async () => (await import('./commands/snapshot.ts')).addSnapshotCommands,
-    'dr recover': async () => (await import('./commands/dr/dr.ts')).addRecoveryCommands,
+    dr: async () => (await import('./commands/dr/dr.ts')).addRecoveryCommands,
   },
   'Simulate, test and measure:': {
     sim: async () => (await import('./commands/sim/sim.ts')).addSimCommands,

@@ -5,4 +5,3 @@ export { InvariantError } from './core/assert.ts';
 export { isName, nodeId, type NodeId } from './core/ids.ts';
 export type { Logger } from './core/logger.ts';
 export { version } from './core/version.ts';
-export * from './legacy.ts';

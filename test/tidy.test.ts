@@ -102,21 +102,9 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   hucre: ['src/table'],
   numfmt: ['src/table'],
   'node:fs': ['src/storage', 'src/transport', 'src/api', 'src/client', 'src/executor', 'src/node', 'daemon', 'sim', 'tools'],
-  'node:crypto': [
-    'src/legacy.ts',
-    'src/mcp',
-    'src/crypto',
-    'src/api',
-    'src/client',
-    'src/executor',
-    'src/node',
-    'daemon',
-    'sim/testing',
-    'tools',
-  ],
+  'node:crypto': ['src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/executor', 'src/node', 'daemon', 'sim/testing', 'tools'],
   'node:zlib': ['src/storage', 'src/wire', 'daemon'],
   'node:': [
-    'src/legacy.ts',
     'src/json-schema',
     'src/mcp',
     'src/storage',
@@ -277,7 +265,6 @@ describe('tidiness', () => {
     expect(passing).to.have.members([
       'src/index.ts',
       'src/quorate.ts',
-      'src/legacy.ts',
       'src/client/index.ts',
       'src/verify/index.ts',
       'sim/testing/index.ts',
@@ -342,7 +329,7 @@ describe('tidiness', () => {
 
   it('has one thing under each exported name of src', () => {
     const places = new Map<string, string[]>();
-    for (const file of files.filter((each) => each.startsWith('src/') && each !== 'src/legacy.ts'))
+    for (const file of files.filter((each) => each.startsWith('src/')))
       for (const [, name = ''] of withoutComments(file).matchAll(/^export (?:abstract )?(?:class|interface|type|function|const) (\w+)/gm))
         places.set(name, [...new Set(places.get(name)).add(file)]);
 

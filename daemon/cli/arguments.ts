@@ -103,19 +103,6 @@ export function encodingNamed(label: string): string {
   }
 }
 
-/** Adds hidden aliases for former names of flags. */
-export function formerly(command: Command, names: Readonly<Record<string, string>>): Command {
-  for (const [former, name] of Object.entries(names)) {
-    const option = command.options.find(({ long }) => long === `--${name}`);
-    if (option === undefined) throw new RangeError(`${command.name()} has no flag --${name}`);
-    const alias = command.createOption(option.flags.replace(`--${name}`, `--${former}`)).hideHelp();
-    if (option.parseArg !== undefined) alias.argParser(option.parseArg);
-    alias.attributeName = () => option.attributeName();
-    command.addOption(alias);
-  }
-  return command;
-}
-
 /** Flags of a list that is shown page by page. */
 export interface PageFlags {
   readonly limit?: number;

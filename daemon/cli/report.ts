@@ -61,7 +61,7 @@ function commandPath(program: Command, args: readonly string[]): string {
   const path: string[] = [];
   let at = program;
   for (const arg of args) {
-    const next = at.commands.find((command) => command.name() === arg || command.aliases().includes(arg));
+    const next = at.commands.find((command) => command.name() === arg);
     if (next === undefined) continue;
     path.push(next.name());
     at = next;

@@ -32,7 +32,7 @@ async function taskIdsFrom(prefix: string, { http, settings: { consistency } }: 
   try {
     for await (const { id } of everyItem(() => http, '/v1/tasks', idsSchema, { prefix, consistency })) if (ids.push(id) === maxNamed) break;
   } catch (error) {
-    // A node of an earlier release has no such filter, and a token may lack the right to list.
+    // The text may be no valid name, and a token may lack the right to list.
     if (!(error instanceof ApiError && (error.status === 400 || error.status === 403))) throw error;
   }
   return ids;

@@ -1,4 +1,4 @@
-import { answerOf, type CellReader, type WatchAnswer, watchPath } from '../../src/client/watch/cell-reader.ts';
+import { answerOf, type CellReader, watchPath } from '../../src/client/watch/cell-reader.ts';
 import { pollFeed, type Polling } from '../../src/client/watch/polls.ts';
 import type { WatchedPrefix } from '../../src/client/watch/prefix-feed.ts';
 import { changesIn, type Feed } from '../../src/client/watch/staleness.ts';
@@ -21,7 +21,7 @@ export const watched = <Change>({ printer }: Pick<Session, 'printer'>, feed: Fee
   });
 
 /** Returns undefined for the answer `not_found`. */
-export function orMissing(error: unknown): undefined {
+function orMissing(error: unknown): undefined {
   if (error instanceof ApiError && error.code === 'not_found') return undefined;
   throw error;
 }
@@ -60,12 +60,9 @@ export async function openPrefix(
     (cell): CellReader => ({
       ...pollingOf(http),
       cell: cell ?? 0,
-      get: (path, query, waitMs) => http.request('GET', path, { query: { ...query, cell }, waitMs, signal }).catch(orMissing),
-      async *keyEvents(from) {
-        yield* (cell === undefined ? http : await http.inCell(cell, signal)).events({ kinds: 'key', from }, signal);
-      },
+      read: (query, waitMs) => http.request('GET', watchPath, { query: { ...query, cell }, waitMs, signal }),
     }),
   );
-  const first = await Promise.all(readers.map((reader) => answerOf<WatchAnswer>(reader, watchPath, { prefix, consistency })));
+  const first = await Promise.all(readers.map((reader) => answerOf(reader, { prefix, consistency })));
   return { prefix, readers, first, end: () => left.abort() };
 }

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { canTellOwners } from '../../src/api/port/socket-owners.ts';
 import { devDirectory } from '../../src/client/contexts/cluster-choice.ts';
 import { regionOf } from '../../src/placement/layout.ts';
-import { duration, formerly, port, wholeNumber } from '../cli/arguments.ts';
+import { duration, port, wholeNumber } from '../cli/arguments.ts';
 import { cellsOption } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { interrupted, usageError } from '../cli/errors.ts';
@@ -75,9 +75,7 @@ function addUp(dev: Command, open: (dir: string) => Promise<DevCluster>, context
     .optionsGroup('Votes:')
     .option('--guard-membership', guardMembershipHelp)
     .option('--no-guard-membership', noGuardMembershipHelp);
-  formerly(upCommand, { 'heartbeat-ms': 'heartbeat', 'election-timeout-ms': 'election-timeout' }).action(
-    async (flags: UpFlags, command: Command) => up(await open(flags.dir), flags, command, context),
-  );
+  upCommand.action(async (flags: UpFlags, command: Command) => up(await open(flags.dir), flags, command, context));
 }
 
 /** `dev up`, `down`, `status`, `logs`, `kill`, `restart`, `pause`, `resume`, `partition`, `heal`. */

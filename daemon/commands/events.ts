@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import * as z from 'zod';
-import { formerly, list, wholeNumber } from '../cli/arguments.ts';
+import { list, wholeNumber } from '../cli/arguments.ts';
 import { eventsAfter } from '../cli/cells.ts';
 import type { Context } from '../cli/context.ts';
 import { example } from '../cli/example.ts';
@@ -46,11 +46,9 @@ export function addEventsCommand(program: Command, context: Context): void {
     .option('--type <types>', `comma-separated: ${eventTypes.join(', ')}`, types)
     .option(...fromFlag)
     .option('-f, --follow', 'keep printing (always on)');
-  formerly(events, { kinds: 'type' }).action(
-    async ({ from, type }: { readonly from?: number; readonly type?: string }, command: Command) => {
-      await printEvents(openSession(command, context), { from, kinds: type });
-    },
-  );
+  events.action(async ({ from, type }: { readonly from?: number; readonly type?: string }, command: Command) => {
+    await printEvents(openSession(command, context), { from, kinds: type });
+  });
 }
 
 const wholeIds: Readonly<Record<string, typeof wholeTaskId>> = { task: wholeTaskId, vote: wholeVoteId };

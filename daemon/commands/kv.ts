@@ -78,7 +78,6 @@ export function addKvCommands(program: Command, context: Context): void {
     });
 
   kv.command('put')
-    .alias('set')
     .description('set the value of a key')
     .argument('<key>')
     .argument('<value>', 'text, @file, or - for stdin')
@@ -94,7 +93,6 @@ export function addKvCommands(program: Command, context: Context): void {
     });
 
   kv.command('delete')
-    .aliases(['del', 'rm'])
     .description('delete a key')
     .argument('<key>')
     .option('--if-version <version>', 'only if the key has this version', wholeVersion)
@@ -123,7 +121,7 @@ export function addKvCommands(program: Command, context: Context): void {
 }
 
 function addListings(kv: Command, context: Context): void {
-  withPages(kv.command('list').alias('ls').description('list keys').option('--prefix <prefix>', 'only keys with this prefix', ''))
+  withPages(kv.command('list').description('list keys').option('--prefix <prefix>', 'only keys with this prefix', ''))
     .addHelpText('after', example('quorate kv list --prefix app/'))
     .action(async (flags: PageFlags & { readonly prefix: string }, command: Command) => {
       const { http, printer, settings } = openSession(command, context);

@@ -6,7 +6,7 @@ import { statusAnswer } from '../../src/contract/answers/status.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
 import { membersSchema } from '../cli/answers/status.ts';
-import { durationFrom, formerly, pairs } from '../cli/arguments.ts';
+import { durationFrom, pairs } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted, isInterruption, usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
@@ -40,9 +40,7 @@ interface AddFlags {
 }
 
 const withCertificate = (command: Command): Command =>
-  formerly(command.option('--cert <file>', 'certificate that approves the change (required with 4 or more voters)'), {
-    certificate: 'cert',
-  });
+  command.option('--cert <file>', 'certificate that approves the change (required with 4 or more voters)');
 
 const certificateOf = async ({ cert }: CertificateFlags): Promise<{ readonly certificate?: unknown }> =>
   cert === undefined ? {} : { certificate: await readCertificate(cert) };

@@ -53,7 +53,7 @@ export function addSnapshotCommands(program: Command, context: Context): void {
         await rm(file);
         throw error;
       };
-      // A node of release 1 sends only the state.
+      // A node of 1.4.0 sends only the state.
       const isBeside = flags.history ?? (contents.history === undefined && contents.historyTo > 0);
       const description = await describe(file, contents, isBeside ? await download().catch(undo) : contents.history);
       printer.value(description, () => `saved ${file}\n${textOf(description)}`);
@@ -136,7 +136,7 @@ function addRestore(snapshot: Command, context: Context): void {
   );
 }
 
-/** Downloads the state without the history. A node of release 1 refuses the query, and sends no history anyway. */
+/** Downloads the state without the history. A node of 1.4.0 refuses the query, and sends no history anyway. */
 const downloadState = ({ http, settings: { givenTimeoutMs } }: Session): Promise<AsyncIterable<Uint8Array>> =>
   http.download('/v1/snapshot?history=false', givenTimeoutMs).catch((error: unknown) => {
     if (error instanceof ApiError && error.status === 400) return http.download('/v1/snapshot', givenTimeoutMs);

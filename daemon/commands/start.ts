@@ -7,7 +7,6 @@ import { readToken } from '../cli/operator-token.ts';
 import { tlsIn } from '../cli/session.ts';
 import type { GlobalFlags } from '../cli/settings.ts';
 import { keyTexts } from '../node/keys.ts';
-import { formerKeys } from '../node/legacy.ts';
 
 interface StartFlags extends Readonly<Record<string, unknown>> {
   readonly dataDir?: string;
@@ -36,7 +35,6 @@ export function addStartCommand(program: Command, context: Context): void {
     start
       .optionsGroup(headingOf(key))
       .option(`--${key} <${argument}>`, value === undefined || value === '""' ? help : `${help} (default ${value.replaceAll('"', '')})`);
-  for (const key of Object.keys(formerKeys)) start.addOption(start.createOption(`--${key} <value>`).hideHelp());
   start.addOption(start.createOption('--stop-on-stdin-end', 'stop when stdin ends').hideHelp());
   start.addOption(start.createOption('--dev-faults', 'impair links as faults.json says').hideHelp());
   start.addOption(start.createOption('--dev-rtt <duration>', 'pretend this round trip to other regions').argParser(duration).hideHelp());

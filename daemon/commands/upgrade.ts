@@ -91,10 +91,7 @@ function showJudgement({ printer }: Session, answer: Judgement): void {
   const { checks, unseen } = answer;
   const failed = checks.filter(({ verdict }) => verdict === 'go back');
   printer.rows(answer, checks, ['CHECK', 'VERDICT', 'DETAIL'], (one) => [one.check, one.verdict, one.detail]);
-  if (unseen.length > 0)
-    printer.note(
-      `Not counted: ${unseen.join(', ')}. A build before state version 5 has no figures, and a learner gets the token only if it is in --endpoints.`,
-    );
+  if (unseen.length > 0) printer.note(`Not counted: ${unseen.join(', ')}. A learner gets the token only if it is in --endpoints.`);
   if (failed.length > 0)
     throw new CliError(exitCodes.unhealthy, `go back: ${failed.map((one) => `${one.check}: ${one.detail}`).join('; ')}`, goBack);
 }

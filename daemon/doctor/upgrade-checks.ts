@@ -9,7 +9,7 @@ import type { Check } from './cluster-checks.ts';
 const timeoutMs = 2000;
 
 /** Says that all members have a new release, and the upgrade is unfinished. That passes: it keeps the way back open. */
-export async function upgradeChecks({ stateVersion = newestVersion, leader }: Status, http: Http): Promise<readonly Check[]> {
+export async function upgradeChecks({ stateVersion, leader }: Status, http: Http): Promise<readonly Check[]> {
   if (stateVersion >= newestVersion || leader === null) return [];
   const upgrade = lenient(upgradeAnswer).safeParse(await http.request('GET', '/v1/upgrade', { timeoutMs }).catch(() => undefined)).data;
   if (upgrade?.members.every(({ knows, holds }) => knows > upgrade.version && !holds) !== true) return [];

@@ -26,9 +26,7 @@ export async function report({ http, printer }: Session, body: Report): Promise<
     return true;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    // A cluster of an earlier release has no metric that could mislead.
-    if (error.status !== 404 && error.code !== 'upgrade_unfinished')
-      printer.note(`The cluster's metrics don't show this: ${error.message}`);
+    printer.note(`The cluster's metrics don't show this: ${error.message}`);
     return false;
   }
 }

@@ -9,6 +9,7 @@ import { makeDirectory } from '../cli/files.ts';
 import { takeToken } from '../cli/token-flag.ts';
 import { Background } from './background.ts';
 import { homeIn, readRecord, writeRecord } from './home.ts';
+import { presentArguments } from './stored-arguments.ts';
 import { pathTo, toolsSchema } from './worker-tools.ts';
 
 /** Tells the process of a detached worker that it is that process, and under which id. */
@@ -16,7 +17,7 @@ export const detachedVariable = 'QUORATE_DETACHED_AS';
 
 const planSchema = z.object({
   /** The arguments of `quorate`, as the user gave them. */
-  args: z.array(z.string()),
+  args: z.array(z.string()).transform(presentArguments),
   folder: z.string(),
   env: z.record(z.string(), z.string().optional()),
   tools: toolsSchema.optional(),

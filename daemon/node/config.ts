@@ -7,7 +7,7 @@ import { messageOf, usageError } from '../cli/errors.ts';
 import { clientVariables } from '../cli/settings.ts';
 import { tomlSlipIn } from '../cli/slips.ts';
 import { isNodeKey, keyHelp, nodeDefaults, type NodeKeys, nodeKeys } from './keys.ts';
-import { formerKeys, isOthersPort } from './legacy.ts';
+import { storedKeys } from './stored-settings.ts';
 
 /** Settings of one node. Names and ports are checked; paths are as written. */
 export interface NodeSettings {
@@ -65,7 +65,7 @@ const knownKeys = Object.keys(keyHelp);
 
 /** Variables that aren't keys: those of client commands, of `start`, and those that `agent run` uses. */
 const startVariables = ['DATA_DIR', 'JOIN', 'JOIN_TOKEN', 'JOIN_TOKEN_FILE'];
-const childVariables = ['FORGE_TOKEN', 'TASK_ID', 'TASK_TYPE', 'ATTEMPT', 'FENCE', 'VOTE_ID', 'VOTE_KIND', 'VOTE_SUBJECT'];
+const childVariables = ['FORGE_TOKEN', 'TASK_ID', 'TASK_TYPE', 'ATTEMPT', 'FENCE', 'PORT', 'VOTE_ID', 'VOTE_KIND', 'VOTE_SUBJECT'];
 const otherVariables: ReadonlySet<string> = new Set(
   [...clientVariables, ...startVariables, ...childVariables].map((name) => `QUORATE_${name}`),
 );
@@ -103,14 +103,17 @@ export const mergedKeys = (sources: NodeConfigSources): NodeKeys => keysWithOrig
 
 /** Also returns the source of each value that isn't a default. @throws CliError as `mergedKeys` does. */
 export function keysWithOrigins(sources: NodeConfigSources): { readonly keys: NodeKeys; readonly origins: ReadonlyMap<string, string> } {
-  const layers: Layer[] = [];
-  if (sources.file !== undefined) layers.push(fileLayer(sources.file));
-  layers.push(environmentLayer(sources.env), { values: sources.flags, nameOf: (key) => `--${key}` });
+  const file = sources.file === undefined ? undefined : fileLayer(sources.file);
+  const layers: Layer[] = [
+    ...(file === undefined ? [] : [file]),
+    environmentLayer(sources.env),
+    { values: sources.flags, nameOf: (key) => `--${key}` },
+  ];
   const merged: Record<string, unknown> = { ...nodeDefaults, ...sources.defaults };
   const origins = new Map<string, string>();
   for (const { values, nameOf } of layers) {
     for (const [written, value] of Object.entries(values)) {
-      const key = formerKeys[written] ?? written;
+      const key = values === file?.values ? (storedKeys.get(written) ?? written) : written;
       if (!isNodeKey(key)) throw unknownKey(nameOf(written), nearest(written, knownKeys), nameOf);
       const isDuration = key === written && keyHelp[key][0] === 'duration';
       if (isDuration && values !== sources.flags)
@@ -216,7 +219,7 @@ function environmentLayer(env: Environment): Layer {
   for (const [variable, text] of Object.entries(env)) {
     if (!variable.startsWith('QUORATE_') || text === undefined || otherVariables.has(variable)) continue;
     const key = variable.slice('QUORATE_'.length).toLowerCase().replaceAll('_', '-');
-    if (!isForeign(variable, text) && !isOthersPort(variable)) values[key] = text;
+    if (!isForeign(variable, text)) values[key] = text;
   }
   return { values, nameOf: (key) => `QUORATE_${key.toUpperCase().replaceAll('-', '_')}` };
 }

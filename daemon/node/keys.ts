@@ -231,14 +231,7 @@ export const written = <T>(key: NodeKey, value: T): T | string =>
 /** The keys for others to see. The URL of a chat's webhook is a secret. */
 export const shownKeys = (keys: NodeKeys): NodeKeys => (keys['notify-url'] === undefined ? keys : { ...keys, 'notify-url': '(set)' });
 
-/** Keys that the previous release refuses. A node that joins during an upgrade must be able to go back to it. */
-const newKeys: ReadonlySet<NodeKey> = new Set(['machine', 'lead', 'allow-chaos', 'count-pauses']);
-const defaultTexts = new Map(keyTexts({}).map(({ key, value }) => [key, value]));
-
-function lineOf({ key, value }: KeyText): string {
-  if (value === undefined) return `# ${key} =`;
-  return `${newKeys.has(key) && value === defaultTexts.get(key) ? '# ' : ''}${key} = ${value}`;
-}
+const lineOf = ({ key, value }: KeyText): string => (value === undefined ? `# ${key} =` : `${key} = ${value}`);
 
 /** Content of a new node.toml: every key with its description. */
 export const nodeToml = (given: Partial<NodeKeys>): string =>

@@ -42,6 +42,7 @@ import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
 import { followTls, readTls } from './tls.ts';
 import { type AskRoster, askRoster, callRoll, findTwin, readRoster, rosterFile, RosterKeeper, runningAt } from './roster.ts';
+import { withUsableHeartbeat } from './stored-settings.ts';
 import { isLoopback } from '../../src/core/loopback.ts';
 
 export interface RunOptions {
@@ -85,7 +86,7 @@ export async function runNode(
   const roster = await readRoster(join(dataDir, rosterFile));
   const ask = rosterSource(dataDir, settings, genesis);
   const node = await startNode({
-    ...settings,
+    ...withUsableHeartbeat(settings, logger),
     ...(await identityIn(dataDir, crashes, (id) => runningAt(id, (roster ?? genesis).members, ask, context.interrupt))),
     genesis,
     roster,

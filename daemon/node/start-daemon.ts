@@ -15,7 +15,7 @@ import type { NodeKeys } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
 import type { RunEnd, RunOptions } from './run-node.ts';
 import { readTls } from './tls.ts';
-import { devDefaults } from './legacy.ts';
+import { devDefaults } from './stored-settings.ts';
 import { isLoopback } from '../../src/core/loopback.ts';
 
 export interface StartOptions extends Omit<RunOptions, 'keys' | 'starting'> {

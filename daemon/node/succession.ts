@@ -34,7 +34,7 @@ export const reachOf =
     memberAt(url, signal, await readTls(dataDir, settings).catch(() => undefined), maxAnswerBytes);
 
 /**
- * Returns `unclear` if a node answers without a standing: it may be starting, or of an earlier release.
+ * Returns `unclear` if a node answers without a standing: it may be starting.
  * So does a node that refuses this one's certificate, because it runs.
  */
 export async function askStanding(url: string, reach: Reach): Promise<Standing | 'unclear' | 'silent'> {

@@ -8,7 +8,7 @@ import { ApiError, type Http, pause } from '../cli/http.ts';
 import type { Session } from '../cli/session.ts';
 import { latencyMs, trafficOf } from './judge.ts';
 import { dueOf, objectionTo, upgradedOf, type Wish } from './order.ts';
-import { audit, checkNames, isMissing, lookMs, type Round, type Seen, type Survey, survey, unanswered, vitalsOf } from './survey.ts';
+import { audit, checkNames, lookMs, type Round, type Seen, type Survey, survey, unanswered, vitalsOf } from './survey.ts';
 
 export interface NextFlags {
   readonly back?: boolean;
@@ -156,8 +156,7 @@ async function takeOldState(session: Session, node: Seen, old: readonly Seen[], 
     );
   } while (refusal?.status === 409 && performance.now() < endMs);
   await write();
-  if (refusal !== undefined)
-    return printer.note(`${node.name} keeps its own state: ${isMissing(refusal) ? "its release can't take another" : refusal.message}.`);
+  if (refusal !== undefined) return printer.note(`${node.name} keeps its own state: ${refusal.message}.`);
   while (!(await ask())) {
     if (performance.now() >= endMs)
       throw new CliError(

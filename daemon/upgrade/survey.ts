@@ -48,7 +48,7 @@ export interface Seen extends Member {
   readonly holds: boolean;
 }
 
-/** The cluster at one moment. It is made of answers that every release gives. */
+/** The cluster at one moment. */
 export interface Survey extends Picture<Seen> {
   /** Undefined if none is out, or if its node is back. */
   readonly permit: Permit | undefined;
@@ -166,10 +166,7 @@ export async function audit(session: Session, found: Survey, also: readonly Seen
   const finding = (verdict: Finding['verdict'], detail: string): Finding => ({ check: 'state audit', verdict, detail });
   const leader = found.members.find(({ nodeId }) => nodeId === found.leader);
   if (leader === undefined) throw new ApiError('no_leader', 'there is no leader', 503);
-  const asked = await leader.http.request('POST', '/v1/upgrade/audit', { isRepeatable: true }).catch((error: unknown) => {
-    if (!isMissing(error)) throw error;
-  });
-  if (asked === undefined) return finding('not known', `the release of the leader ${leader.name} begins no audit on request`);
+  const asked = await leader.http.request('POST', '/v1/upgrade/audit', { isRepeatable: true });
   const { index } = pickFields(indexAnswer, 'index').parse(asked);
   const endMs = performance.now() + session.settings.timeoutMs;
   const namesOf = (ids: readonly string[], members = found.members): string =>

@@ -17,7 +17,7 @@ from typing import Any, Callable, Literal, TypeVar, overload
 from urllib.parse import quote
 
 from ._encoding import _MAX_BODY_BYTES, _json_text, _path, _target
-from ._errors import QuorateError, _explaining_old_node, _is_absence
+from ._errors import QuorateError, _is_absence
 from ._keys import KeyChange, _body_of_change
 from ._locks import HeldLock, _condition_of, _lock_path, _LockBlock
 from ._nodes import _Nodes
@@ -211,8 +211,7 @@ class Client:
     def publish(self, agent: str, values: Mapping[str, str | None], *, generation: int | None = None) -> dict[str, str]:
         """Publishes small values of an agent by gossip, without a leader. None removes one. Returns all that it has."""
         body = _fields(values=dict(values), generation=generation)
-        with _explaining_old_node("publish"):
-            return dict(self.request("POST", _path("agents", agent, "/values"), body)["values"])
+        return dict(self.request("POST", _path("agents", agent, "/values"), body)["values"])
 
     def wake(self, agent: str) -> Record:
         """Ends the rest of an agent, and that of its whole account."""
@@ -352,8 +351,7 @@ class Client:
 
     def touch(self, key: str, *, if_version: int | None = None) -> KeyLifetime:
         """Gives a key its full time to live again. Raises `not_found` if it has expired, or `version_mismatch`."""
-        with _explaining_old_node("touch"):
-            return KeyLifetime(self.request("POST", "/v1/touch", _fields(key=key, if_version=if_version)))
+        return KeyLifetime(self.request("POST", "/v1/touch", _fields(key=key, if_version=if_version)))
 
     def delete(self, key: str, *, if_version: int | None = None) -> Record:
         """To delete a key under a lock's fence, use `txn`."""
@@ -441,16 +439,14 @@ class Client:
 
     def get_lock(self, name: str) -> LockRecord:
         """Returns the `holders` and `waiters` of a lock. A free lock has none."""
-        with _explaining_old_node("a lock"):
-            return _lock_of(self.request("GET", _lock_path(name)))
+        return _lock_of(self.request("GET", _lock_path(name)))
 
     def break_lock(self, name: str) -> Record:
         """Ends the present holders of a lock, and refuses their fences. It needs the scope `admin`.
 
         Returns them as `broken`. The lock passes on when they have stopped, or after `graceMs` even if they still work.
         """
-        with _explaining_old_node("breaking a lock", "1.4.0"):
-            return self.request("POST", f"{_lock_path(name)}/break")
+        return self.request("POST", f"{_lock_path(name)}/break")
 
     def watch_lock(
         self,

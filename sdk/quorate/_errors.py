@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import re
-from collections.abc import Iterator
 from typing import Any
 
 
@@ -73,21 +70,3 @@ class Paused(BaseException):
 def _is_absence(error: QuorateError) -> bool:
     """True if the subject of a request doesn't exist. A route that the node doesn't know gets the same code."""
     return error.code == "not_found" and not error.detail.startswith("unknown path")
-
-
-@contextlib.contextmanager
-def _explaining_old_node(feature: str, release: str = "1.3.0") -> Iterator[None]:
-    try:
-        yield
-    except QuorateError as error:
-        if error.code != "not_found" or _is_absence(error):
-            raise
-        detail = f"{feature} needs a node of release {release} or later: upgrade every node"
-        raise QuorateError("upgrade_unfinished", detail, 409) from error
-
-
-def _with_upgrade_hint(detail: str) -> str:
-    """Says what to do if a node of release 1.2.0 has refused a later field."""
-    if re.fullmatch(r"(body (ifHeld|(\w+\.)*to)|query where): unknown field", str(detail)):
-        return f"{detail}; if the node's release is before 1.3.0, upgrade every node"
-    return detail

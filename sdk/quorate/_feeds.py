@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Callable, TypeVar, Union
 
 from ._encoding import _target
-from ._errors import QuorateError, _explaining_old_node, _is_absence
+from ._errors import QuorateError, _is_absence
 from ._nodes import _Nodes
 from ._records import Record
 from ._timing import _ANSWER, _now_with_sleep, _pause
@@ -106,6 +106,5 @@ def _key_feed(reader: _Reader, path: str) -> _Feed[KeyRecord | None]:
 
 
 def _lock_feed(reader: _Reader, path: str) -> _Feed[LockRecord]:
-    with _explaining_old_node("a lock"):
-        # A free lock has a record too.
-        yield from _polled(reader, path, lambda found: _lock_of(found or {}))
+    # A free lock has a record too.
+    yield from _polled(reader, path, lambda found: _lock_of(found or {}))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import http.client
 import json
 import os
@@ -10,14 +9,14 @@ import re
 import ssl
 import sys
 import threading
-from collections.abc import Generator, Sequence
+from collections.abc import Sequence
 from errno import EHOSTUNREACH
 from functools import partial
 from typing import Any, Callable
 from urllib.parse import SplitResult
 
 from ._encoding import _json_body
-from ._errors import QuorateError, _with_upgrade_hint
+from ._errors import QuorateError
 from ._records import Record
 from ._settings import _choose_cluster, _learns_voters, _setting, _tls_of, _url_of
 from ._timing import _ANSWER
@@ -89,28 +88,6 @@ class _Nodes:
             if not self._voters.lists(url):
                 self._leave(url)
         return answer
-
-    def lines(self, path: str, silence: float, endpoint: str | None = None) -> Generator[bytes, None, None]:
-        """Yields the lines of a stream from one node, or from an `endpoint` that a node has named.
-
-        It raises a temporary error when the stream ends, or is silent for `silence` seconds.
-        """
-        url = self._node() if endpoint is None else _url_of(endpoint)
-        if url.scheme != "https" and endpoint is not None and any(each.scheme == "https" for each in self._urls):
-            raise QuorateError("unavailable", f"{endpoint} gets no token, because it lacks TLS", 503)
-        try:
-            with contextlib.closing(_connection_to(url, self._tls, _ANSWER)) as connection:
-                self._connect(url, connection, needs_proof=endpoint is None and url not in self._given)
-                connection.sock.settimeout(silence)
-                connection.request("GET", url.path.rstrip("/") + path, None, self._headers)
-                with connection.getresponse() as response:
-                    if response.status != 200:
-                        _answer_of(response, response.read(), "unavailable")
-                    yield from (line for line in response if line.endswith(b"\n"))
-            raise http.client.HTTPException("it has ended its stream")
-        except (OSError, http.client.HTTPException) as error:
-            self._leave(url)
-            raise QuorateError("unavailable", f"no answer from {url.geturl()}: {error}") from error
 
     def _ask_at(self, url: SplitResult, method: str, send: Callable[..., Record], timeout: float) -> Record:
         try:
@@ -212,4 +189,4 @@ def _answer_of(response: http.client.HTTPResponse, text: bytes, unknown: str) ->
         return Record(answer)
     after = response.getheader("Retry-After", "")
     data = {**answer, "retryAfter": int(after)} if after.isdecimal() else answer
-    raise QuorateError(answer["code"], _with_upgrade_hint(answer.get("detail", "")), response.status, data)
+    raise QuorateError(answer["code"], answer.get("detail", ""), response.status, data)

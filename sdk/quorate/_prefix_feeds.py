@@ -8,7 +8,6 @@ from typing import Any
 from ._encoding import _target
 from ._errors import QuorateError
 from ._feeds import _PROOF_EVERY, _Feed, _LongPolls, _Proof, _Reader
-from ._legacy import _OlderNodePages
 from ._records import Record
 from ._typed_records import KeyRecord, KeyUpdate
 
@@ -18,7 +17,7 @@ class _PrefixView:
 
     def __init__(self) -> None:
         # Of the keys that existed at the last mark.
-        self.versions: dict[str, int] = {}
+        self._versions: dict[str, int] = {}
         # Of their values. A cluster that was founded again may have another value under a version.
         self._hashes: dict[str, int] = {}
         # The newest change of each key since the last mark.
@@ -37,7 +36,7 @@ class _PrefixView:
         changes = sorted(self._pending.values(), key=lambda change: change["version"])
         if self._is_listing:
             # Their versions are not known. They come last, so that no key goes before the pointer to it has moved.
-            changes += [{"key": key, "deleted": True} for key in self.versions if key not in self._pending]
+            changes += [{"key": key, "deleted": True} for key in self._versions if key not in self._pending]
         self._pending.clear()
         self._is_listing = False
         return [update for change in changes for update in self._apply(change)]
@@ -46,57 +45,43 @@ class _PrefixView:
         key = change["key"]
         if change.get("deleted"):
             self._hashes.pop(key, None)
-            if self.versions.pop(key, None) is not None:
+            if self._versions.pop(key, None) is not None:
                 yield KeyUpdate(key=key, deleted=True)
-        elif change["version"] != self.versions.get(key) or hash(change["value"]) != self._hashes[key]:
-            self.versions[key] = change["version"]
+        elif change["version"] != self._versions.get(key) or hash(change["value"]) != self._hashes[key]:
+            self._versions[key] = change["version"]
             self._hashes[key] = hash(change["value"])
             yield KeyUpdate(change, deleted=False)
 
 
-def _prefix_feeds(reader: _Reader, prefix: str, *, is_whole: bool = False) -> list[_Feed[KeyUpdate]]:
+def _prefix_feeds(reader: _Reader, prefix: str) -> list[_Feed[KeyUpdate]]:
     """One feed for each cell. It has the first mark, and then those with changes."""
     if reader.read("/v1/status").get("cell") is None:
-        return [_marks(reader, prefix, None, is_whole)]
-    return [_marks(reader, prefix, cell, is_whole) for cell in range(reader.read("/v1/cells").of)]
+        return [_marks(reader, prefix, None)]
+    return [_marks(reader, prefix, cell) for cell in range(reader.read("/v1/cells").of)]
 
 
-def _marks(reader: _Reader, prefix: str, cell: int | None, is_whole: bool) -> _Feed[KeyUpdate]:
+def _marks(reader: _Reader, prefix: str, cell: int | None) -> _Feed[KeyUpdate]:
     view = _PrefixView()
-    older = _OlderNodePages(reader, prefix, cell, view.versions, is_whole)
-    is_first = True
-    while True:
-        for pages in (_served_pages(reader, prefix, cell), older.until_reopened()):
-            for page in pages:
-                if isinstance(page, _Proof):
-                    yield page
-                elif (updates := view.take(page)) is not None and (updates or is_first):
-                    is_first = False
-                    yield updates
-
-
-def _served_pages(reader: _Reader, prefix: str, cell: int | None) -> Iterator[Record | _Proof]:
-    """Ends at a node that doesn't know the route. Only a mark is a proof: before it, the watcher lacks changes."""
     polls = _LongPolls(reader)
     query: dict[str, Any] = {"prefix": prefix, "cell": cell}
+    is_first = True
     while True:
-        try:
-            page, proof = polls.next(_target("/v1/watch", **query), _target("/v1/watch", _PROOF_EVERY, **query))
-        except QuorateError as error:
-            if error.code != "not_found":
-                raise
-            return
+        page, proof = polls.next(_target("/v1/watch", **query), _target("/v1/watch", _PROOF_EVERY, **query))
         if page is None:
-            return
+            raise QuorateError("not_found", "the endpoint doesn't serve /v1/watch", 404)
         query["cursor"] = page.cursor
-        yield page
-        if "mark" in page:
-            yield proof
+        if (updates := view.take(page)) is None:
+            continue
+        if updates or is_first:
+            is_first = False
+            yield updates
+        # Only a mark is a proof: before it, the watcher lacks changes.
+        yield proof
 
 
 def _whole_feeds(reader: _Reader, prefix: str) -> list[_Feed[dict[str, KeyRecord]]]:
     """The entire prefix once each cell has had a mark, and again after each change."""
-    feeds = _prefix_feeds(reader, prefix, is_whole=True)
+    feeds = _prefix_feeds(reader, prefix)
     by_cell: dict[int, dict[str, KeyUpdate]] = {}
 
     def whole_after(cell: int, updates: Iterator[KeyUpdate]) -> Iterator[dict[str, KeyRecord]]:

@@ -46,10 +46,3 @@ def _rest_ms(error: WorkerUnavailableError) -> int | None:
         if (seconds := float(error.retry_after or 0)) > 0:
             return math.ceil(1000 * min(seconds, _MAX_REST))
     return None
-
-
-def _plain_failure(body: dict[str, Any]) -> dict[str, Any]:
-    """A report for a cluster before state version 6, which knows neither stacks nor rests."""
-    if "rest" in body:
-        return {"error": body["rest"]["reason"]}
-    return {"error": body["error"], "retryable": body["retryable"]}

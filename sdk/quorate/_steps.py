@@ -123,14 +123,9 @@ class _Steps:
         self._writer.shutdown(wait=False)
 
     def read_input(self, other: str) -> Record:
-        """The outcome of a child or predecessor. A node before 1.2.0 shows it only to the scope `read`."""
+        """The outcome of a child or predecessor."""
         rest = f"/inputs/{quote(other, safe='')}?fence={self._ctx.fence}"
-        try:
-            return self._insist("GET", _path("tasks", self._ctx._task.id, rest))
-        except QuorateError as error:
-            if error.code != "not_found":
-                raise
-        return self._insist("GET", _path("tasks", other))
+        return self._insist("GET", _path("tasks", self._ctx._task.id, rest))
 
     def _whole(self, join: str, child: dict[str, Any]) -> dict[str, Any]:
         if not child.pop("omitted", False):
@@ -312,20 +307,11 @@ class _Steps:
 
     def _send(self, what: str, verb: str, seen: int | None, fields: dict[str, Any]) -> Record:
         ctx = self._ctx
-
-        def post(**newer: Any) -> Record:
-            with _fatal_if_invalid(what):
-                data = _json_body({"fence": ctx.fence, **fields, **_fields(usage=ctx._news.get("usage"), **newer)})
-            return self._insist("POST", _path("tasks", ctx._task.id, f"/{verb}"), data)
-
         with self._writing:
-            try:
-                answer = post(seen=seen) if self._has_failed_step else post()
-            except QuorateError as error:
-                # A cluster before state version 7 doesn't know `seen`.
-                if not self._has_failed_step or error.code not in ("invalid_argument", "upgrade_unfinished"):
-                    raise
-                answer = post()
+            news = _fields(usage=ctx._news.get("usage"), seen=seen if self._has_failed_step else None)
+            with _fatal_if_invalid(what):
+                data = _json_body({"fence": ctx.fence, **fields, **news})
+            answer = self._insist("POST", _path("tasks", ctx._task.id, f"/{verb}"), data)
             if seen is not None:
                 answer["position"], self._count = self._count, self._count + 1
                 self._has_failed_step |= "error" in fields
@@ -358,8 +344,6 @@ class _Steps:
             self._open += 1
         try:
             try:
-                if "steps" not in ctx._task:
-                    raise Retry("steps need state version 6: upgrade every node, then run quorate upgrade finish")
                 yield
             except Exception as error:
                 if self._enclosing_step():

@@ -10,7 +10,7 @@ from typing import Any, Callable
 
 from ._concurrency import _start
 from ._encoding import _target
-from ._errors import QuorateError, _explaining_old_node, _is_absence
+from ._errors import QuorateError, _is_absence
 from ._nodes import _Nodes
 from ._timing import _ANSWER, _POLL, _SLICE, _now, _now_with_sleep
 
@@ -103,7 +103,7 @@ class _Ticket:
 
     def _keep(self, patience: float) -> None:
         try:
-            with self._joining, _explaining_old_node("a lock"):
+            with self._joining:
                 self._join(_now() + patience)
             while self._ended_by is None:
                 self._renew()
@@ -139,7 +139,7 @@ class _Ticket:
             self._rest(self._retry_after)
 
     def _listen_for_loss(self) -> None:
-        """Returns when a renewal is due. A node before 1.4.0 can't tell of a loss; then the renewal does."""
+        """Returns when a renewal is due. If the node refuses to tell of a loss, the renewal does."""
         pause = _FIRST_ASK
         while True:
             self._await(lambda: self._age >= self._renew_every, _now() + min(pause, self._renew_every - self._age))

@@ -27,12 +27,12 @@ from ._agent_values import _AgentValues
 from ._concurrency import _for_caller, _start
 from ._context import Context
 from ._encoding import _path, _text
-from ._errors import Paused, QuorateError, _explaining_old_node
+from ._errors import Paused, QuorateError
 from ._handlers import Handler, _until_stopped, _with_checked_payload
 from ._nodes import _Nodes
 from ._patience import _TTL_MS, _hold_ms_of
 from ._records import Record, _fields
-from ._reports import _log, _logged_report_of, _plain_failure
+from ._reports import _log, _logged_report_of
 from ._timing import _ANSWER, _LOOK, _MIN_PAUSE, _PATIENCE, _POLL, _REPORT, _now, _pause
 
 _BUILT_IN_CAPABILITIES = ("quorate.steps", "quorate.prompts", "quorate.fields", "quorate.no-broadcasts")
@@ -237,17 +237,7 @@ class Worker:
     def _register(self) -> None:
         # With `resumes` the agent stays drained, and yields to a process that was started in place of this one.
         body = {**self._registration, **_fields(resumes=self._generation or None)}
-        try:
-            answer = self._insist("PUT", "", body, _ANSWER)
-        except QuorateError as error:
-            is_unknown = error.code == "invalid_argument" and "holdMs" in error.detail
-            if (is_unknown or error.code == "upgrade_unfinished") and self._registration.pop("holdMs", None):
-                _log.warning("agent %s runs without patience, which needs state version 7", self.name)
-                self._register()
-                return
-            if error.code != "upgrade_unfinished":
-                raise
-            answer = self._insist("PUT", "", self._registration, _ANSWER)
+        answer = self._insist("PUT", "", body, _ANSWER)
         if answer is not None:
             self._generation, self._interval = answer.generation, answer.heartbeat_ms / 1000
             _log.info("agent %s registered, generation %d", self.name, self._generation)
@@ -286,8 +276,7 @@ class Worker:
             raise QuorateError(error.code, detail, error.status, error.data) from None
 
     def _send_values(self, changes: dict[str, str | None]) -> None:
-        with _explaining_old_node("publish"):
-            self._insist("POST", "/values", {"generation": self._generation, "values": changes}, _ANSWER)
+        self._insist("POST", "/values", {"generation": self._generation, "values": changes}, _ANSWER)
 
     def _obey(self, answer: Record) -> None:
         self._values.compare(answer.get("values", {}))
@@ -410,16 +399,10 @@ class Worker:
             return ctx._steps.report or _logged_report_of(error, ctx)
 
     def _with_result(self, before: dict[str, Any], ctx: Context) -> dict[str, Any]:
-        """Reads the result of a predecessor if it didn't fit into the claim. If that is refused, it stays `omitted`."""
+        """Reads the result of a predecessor if it didn't fit into the claim."""
         if not before.get("omitted"):
             return before
-        try:
-            result = ctx._steps.read_input(before["id"]).get("result")
-        except QuorateError as error:
-            if error.code != "forbidden":
-                raise
-            _log.warning("task %s lacks the result of %s: %s", ctx._task.id, before["id"], error)
-            return before
+        result = ctx._steps.read_input(before["id"]).get("result")
         if ctx.cancelled:
             raise Paused
         return {"id": before["id"], "state": before["state"], "result": result}
@@ -439,10 +422,8 @@ class Worker:
             except QuorateError as error:
                 if verb == "complete" and error.status in (400, 413) and not error.is_temporary:
                     return self._refuse(ctx, f"the result was rejected: {error.detail}")
-                if verb == "wait" and error.code in ("invalid_argument", "step_conflict", "upgrade_unfinished"):
+                if verb == "wait" and error.code in ("invalid_argument", "step_conflict"):
                     return self._refuse(ctx, f"step {body['name']} can't be saved: {error.detail}")
-                if error.code in ("invalid_argument", "upgrade_unfinished") and body.keys() & {"stack", "rest"}:
-                    return self._report(ctx, "fail", _plain_failure(body))
                 # After an outage of any length, the cluster may still hold the task for this worker.
                 if ctx._hold_ms or error.status != 500:
                     failing_since = _now()

@@ -1,8 +1,6 @@
 """Cases of python.test.ts about locks."""
 
 import asyncio
-import http.server
-import json
 import os
 import signal
 import sys
@@ -154,32 +152,6 @@ def test_Ctrl_C_leaves_the_line_and_a_forked_child_releases_nothing() -> None:
         except KeyboardInterrupt:
             until(lambda: not owners("family"))
         client.put("family", "", if_held=lock)
-
-
-def test_a_node_without_the_routes_of_locks_is_called_too_old() -> None:
-    class OldNode(http.server.BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            problem = {"code": "not_found", "detail": f"unknown path {self.path}"}
-            if "where=" in self.path:
-                problem = {"code": "invalid_argument", "detail": "query where: unknown field"}
-            self.send_response(404 if problem["code"] == "not_found" else 400)
-            self.end_headers()
-            self.wfile.write(json.dumps(problem).encode())
-
-        do_PUT = do_POST = do_GET
-
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), OldNode)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    old = Client(f"http://127.0.0.1:{server.server_port}", learn_voters=False)
-    codes = [refusal(take, old, "x"), refusal(old.get_lock, "x"), refusal(next, old.watch_lock("x"))]
-    equal([*codes, refusal(old.touch, "x"), refusal(old.publish, "x", {})], ["upgrade_unfinished"] * 5)
-    detail = ""
-    try:
-        list(old.agents(where={"zone": "eu"}))
-    except QuorateError as error:
-        detail = error.detail
-    equal(detail.endswith("upgrade every node"), True)
 
 
 if __name__ == "__main__":

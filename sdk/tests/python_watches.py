@@ -64,23 +64,6 @@ def test_a_whole_watch_shows_no_part_of_a_transaction() -> None:
     watch.close()
 
 
-def test_a_prefix_is_watched_at_an_older_node() -> None:
-    own = Client()
-    ask = own._nodes.ask
-
-    def ask_older(method: str, path: str, *more: Any, **fields: Any) -> Record:
-        return ask(method, path.replace("/v1/watch", "/v1/unknown"), *more, **fields)
-
-    own._nodes.ask = ask_older  # type: ignore[method-assign]
-    client.put("older/a", "1")
-    changes = own.watch_prefix("older/")
-    wholes = own.watch_prefix("older/", whole=True)
-    equal((next(changes).value, list(next(wholes))), ("1", ["older/a"]))
-    client.txn([{"key": "older/a", "delete": True}, {"key": "older/b", "value": "2"}])
-    equal((next(changes), next(changes).value), ({"key": "older/a", "deleted": True}, "2"))
-    equal(list(next(wholes)), ["older/b"])
-
-
 def test_a_proof_that_has_waited_in_a_buffer_does_not_count() -> None:
     client.put("frozen/a", "1")
     cable = Cable(ENDPOINTS[0])

@@ -26,7 +26,6 @@ import { serveDashboard } from './dashboard.ts';
 import type { Chaos } from './faults.ts';
 import { FirstAnswers } from './repeats/first-answers.ts';
 import { headerFlaw } from './port/header-flaw.ts';
-import { presentParts } from './legacy.ts';
 import { openApi } from './openapi.ts';
 import { type BrowserGuard, browserGuard, type BrowserRules, mayBeEmbedded, notEmbedded } from './port/access.ts';
 import { backlog, clientServer, closeIfUnread, closeServer, refuseBroken, renewTls, type Tls } from './port/client-port.ts';
@@ -428,7 +427,7 @@ async function serve(
   const flaw = headerFlaw(each, header);
   if (flaw !== undefined) return sendProblem(reply, flaw);
   const key = header('idempotency-key');
-  const { params, query, body } = presentParts(each, request);
+  const { params, query, body } = request;
   const read = async (consistency: Freshness): Promise<void> => {
     void reply.headers(await readHeaders(node, consistency, signal, each.query));
     // Thousands of reads may be confirmed together, for example of a key that many clients watch.

@@ -16,7 +16,6 @@ import type { CommandResult } from '../state/results.ts';
 import { keyConflict, submissionOf } from '../state/submission.ts';
 import { encodeSessionCommand, refusalOfEncoded } from '../wire/commands.ts';
 import { submitJoined } from './joined-submit.ts';
-import { withFirstDigest } from './legacy.ts';
 import { type AnswerTo, indexHeader, type Ok, parsePart, resultOf, type Submit } from './route.ts';
 import { sourceOfRequest } from './sources.ts';
 import { traceOptionsOf, withoutSpareHeaders } from './trace-headers.ts';
@@ -221,9 +220,7 @@ export function submissionFor(
   const made = key === undefined ? randomUUID().replaceAll('-', '') : sha256(`task ${key}`).slice(0, 32);
   const id = body.id ?? (node.cells === undefined ? made : drawnId(made, node.cells, body.after));
   const command =
-    body.startAt === undefined
-      ? withFirstDigest(node.state(), submissionOf(taskId(id), body, sha256), key)
-      : datedSubmission(node, taskId(id), body, body.startAt);
+    body.startAt === undefined ? submissionOf(taskId(id), body, sha256) : datedSubmission(node, taskId(id), body, body.startAt);
   // Without queues, no default can differ.
   return node.state().version < versionWith.queues ? { ...command, own: undefined } : command;
 }

@@ -148,7 +148,7 @@ export function agentView(
   return {
     id,
     generation,
-    // Programs of earlier releases compare them with those that they gave their workers.
+    // Programs compare them with those that they gave their workers.
     capabilities: withoutBuiltIn(capabilities),
     repository: repositoryAmong(capabilities),
     steps: capabilities.includes(stepsCapability) || undefined,

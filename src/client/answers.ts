@@ -2,14 +2,6 @@ import { inspect } from 'node:util';
 import { failure, type FailureCode, QuorateError } from '../core/errors.ts';
 import type { ResultValue } from '../state/results.ts';
 
-/** Whether the cluster may have rejected a request only because it doesn't know a field of it yet. */
-export const isOfEarlierRelease = (error: unknown): boolean =>
-  error instanceof QuorateError && (error.code === 'upgrade_unfinished' || error.code === 'invalid_argument');
-
-/** The error for a node that has refused a valid request, because its release doesn't know a part of it. */
-export const nodeTooOld = (what: string, cause: unknown, release = '1.3.0'): QuorateError =>
-  new QuorateError(failure('upgrade_unfinished', `${what} needs a node of release ${release} or later: upgrade every node`), { cause });
-
 export function ofKind<K extends ResultValue['kind']>(value: ResultValue, kind: K): Extract<ResultValue, { kind: K }> {
   const isKind = (each: ResultValue): each is Extract<ResultValue, { kind: K }> => each.kind === kind;
   if (!isKind(value)) throw new QuorateError(failure('internal', `the cluster answered with ${value.kind} instead of ${kind}`));

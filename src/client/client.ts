@@ -24,7 +24,6 @@ import { type TypedTasks, typedTasks } from './calls/typed-tasks.ts';
 import { voteCalls } from './calls/votes.ts';
 import { clientAccessOf } from './contexts/client-access.ts';
 import { checkOptions, withKnownOptions } from './known-options.ts';
-import { withPositionalClaim } from './legacy.ts';
 import { ClientCells } from './link/cells.ts';
 import { Http } from './link/http.ts';
 import { directoryFor } from './link/voter-directory.ts';
@@ -51,7 +50,7 @@ export class QuorateClient {
   /** Lists of tasks, and ended tasks (docs/guide/results.md). */
   readonly batches: ReturnType<typeof batchCalls>;
   readonly history: ReturnType<typeof historyCalls>;
-  readonly agents: ReturnType<typeof withPositionalClaim<ReturnType<typeof agentCalls>>>;
+  readonly agents: ReturnType<typeof agentCalls>;
   readonly kv: ReturnType<typeof keyCalls>;
   /** Keys with a time to live, for the sessions of an application (docs/guide/workers.md#sessions). */
   readonly sessions: ReturnType<typeof sessionCalls>;
@@ -108,7 +107,7 @@ export class QuorateClient {
 
     this.tasks = withKnownOptions('tasks', taskCalls(via), knownOptions.tasks);
     const agents = agentCalls(via, (beat, options) => this.beats.send(beat, options));
-    this.agents = withPositionalClaim(withKnownOptions('agents', agents, knownOptions.agents));
+    this.agents = withKnownOptions('agents', agents, knownOptions.agents);
     this.steps = stepCalls(via);
     this.votes = voteCalls(via);
     this.tickets = ticketCalls(via);

@@ -460,7 +460,7 @@ export interface ClaimedTask extends Pick<TaskSubmission, HandlerOption> {
    * happens. It is the last one, a budget pays for it, or an agent was lost with the task, without an attempt.
    */
   readonly mustBegin?: boolean | undefined;
-  /** The number of its saved or retried steps; absent until an upgrade to state version 6 is finished. */
+  /** The number of its saved or retried steps. */
   readonly steps?: number | undefined;
   readonly hasCheckpoint?: boolean | undefined;
   /** Both are parts of the keys of its steps. */

@@ -39,7 +39,6 @@ import { loadState } from './disk/snapshot-reading.ts';
 import { Telemetry } from './telemetry/telemetry.ts';
 import { SchemaThread } from './work/schema-thread.ts';
 import { version } from '../core/version.ts';
-import { withUsableHeartbeat } from './legacy.ts';
 
 const weekMs = 7 * 24 * 60 * 60 * 1000;
 const random: Random = { below: (bound) => randomInt(bound) };
@@ -70,7 +69,7 @@ export async function startNode(config: NodeConfig): Promise<Node> {
     await keepFounding(config.dataDir, config.genesis, state.entries.length > 0 || state.snapshot !== undefined);
     await config.beforeLinks?.();
     return await Node.start({
-      config: withUsableHeartbeat(config),
+      config,
       identity,
       opened,
       state: await loadState(store, state, config.genesis),

@@ -49,11 +49,6 @@ export class IdempotencyKeys {
     return this.#answers.size;
   }
 
-  /** The fingerprint of the command that first had this key. */
-  fingerprintOf(key: string): string | undefined {
-    return this.#answers.get(key)?.fingerprint;
-  }
-
   nextDueTs(): number | undefined {
     const ts = this.#oldestTs;
     return ts === undefined ? undefined : ts + this.#limits.idempotencyMs;

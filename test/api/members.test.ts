@@ -18,7 +18,7 @@ describe('api: members', function () {
   before(async () => {
     // No test here needs an election, and a stall must not cause one: the tests ask only once.
     // A new leader lets a transfer that another node asks for wait for two election timeouts.
-    cluster = await ProcessCluster.withKeys({ 'request-timeout': '10s' }, 3, '--heartbeat-ms', '50', '--election-timeout-ms', '2500');
+    cluster = await ProcessCluster.withKeys({ 'request-timeout': '10s' }, 3, '--heartbeat', '50ms', '--election-timeout', '2500ms');
     await cluster.leader();
     base = cluster.endpoints[0] ?? '';
   });

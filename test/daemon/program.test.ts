@@ -6,8 +6,8 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Command, type Option } from 'commander';
-import { duration, durationMs, durationText, formerly, pairs, seconds } from '../../daemon/cli/arguments.ts';
+import type { Command, Option } from 'commander';
+import { durationMs, durationText, pairs, seconds } from '../../daemon/cli/arguments.ts';
 import { createProgram } from '../../daemon/program.ts';
 import { eventText } from '../../daemon/commands/events.ts';
 import { keyTexts } from '../../daemon/node/keys.ts';
@@ -87,51 +87,29 @@ describe('daemon: usage errors', () => {
     expect((await run('help')).out).to.equal(out);
   });
 
-  it('lists every command but the old names in `help --all`, and then the options', async () => {
+  it('lists every command in `help --all`, and then the options', async () => {
     const { commands } = await createProgram(bareContext({ out: () => {}, err: () => {} }));
 
     const { code, out } = await run('help', '--all');
 
     expect(code).to.equal(0);
-    expect(commands.map((command) => command.name()).filter((name) => !commandsIn(out).includes(name))).to.deep.equal([
-      'worker',
-      'recover',
-    ]);
+    expect(commands.map((command) => command.name()).filter((name) => !commandsIn(out).includes(name))).to.deep.equal([]);
     expect(out.match(/^\S.*:$/gm)?.at(-1)).to.equal('Options:');
   });
 
-  it('takes aliases and old names, and advertises none', async () => {
-    const texts = [await run('kv', '--help'), await run('kv', 'rm', '--help'), await run('completion', 'bash')].map(({ out }) => out);
+  for (const line of ['worker list', 'recover', 'kv set a 1', 'chaos cpu leader', 'task submit t --lease-ms 5', 'start --heartbeat-ms 50'])
+    it(`refuses ${line} as unknown`, async () => {
+      const { code, err } = await run(...line.split(' '));
 
-    expect(texts[0]).to.match(/^ {2}delete \[options\] <key>/m);
-    expect(texts[1]).to.match(/^Usage: quorate kv delete \[options\]/);
-    expect(texts[2])
-      .to.match(/""\) words="dev task agent status /)
-      .and.not.match(/words="[^"]* recover /);
-    expect((await run('recover', '--help')).out).to.contain('--data-dir');
-  });
+      expect(code).to.equal(2);
+      expect(err).to.match(/unknown (command|option)/);
+    });
 
   it('ends a group without a command with 2 and its help', async () => {
     const { code, err } = await run('kv');
 
     expect(code).to.equal(2);
     expect(err).to.contain('put');
-  });
-
-  it('passes the arguments of `worker` on to `agent run`, or to another verb of `agent`', async () => {
-    const reached = async (line: string): Promise<unknown> => {
-      const program = await createProgram(bareContext({ out: () => {}, err: () => {} }), ['worker']);
-      let call: unknown;
-      for (const verb of program.commands[0]?.commands ?? [])
-        verb.action(() => void (call = [verb.name(), verb.opts()['preset'], verb.optsWithGlobals()['endpoints'], verb.args]));
-      await program.parseAsync(line.split(' '), { from: 'user' });
-      return call;
-    };
-
-    for (const name of ['worker', 'worker run', 'worker start'])
-      expect(await reached(`${name} --preset codex --endpoints x -- --id -o`), name).to.deep.equal(['run', 'codex', 'x', ['--id', '-o']]);
-    expect(await reached('worker get ada')).to.deep.equal(['get', undefined, undefined, ['ada']]);
-    expect(await run('worker', '--help')).to.deep.equal(await run('agent', 'run', '--help'));
   });
 
   it('prints its version with --version', async () => {
@@ -221,16 +199,6 @@ describe('daemon: arguments', () => {
         expect(() => option?.parseArg?.(value, undefined), `bench ${name} --${flag} ${value}`).to.not.throw();
       }
     }
-  });
-
-  it('takes flags by the names that they had, and shows only the new ones', async () => {
-    const program = new Command().exitOverride();
-    const command = formerly(program.command('run').option('--ttl <duration>', 'time', duration), { 'ttl-ms': 'ttl' }).action(() => {});
-
-    await program.parseAsync(['run', '--ttl-ms', '2s'], { from: 'user' });
-
-    expect(command.opts()).to.deep.equal({ ttl: 2000 });
-    expect(command.helpInformation()).not.to.contain('ttl-ms');
   });
 
   it('reads pairs of names and values', () => {
@@ -393,7 +361,7 @@ describe('daemon: the executable @slow', () => {
   it('ends at Ctrl-C while it waits for an answer', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'quorate-prompt-'));
     await run('cluster', 'init', '--nodes', '1', '--dir', join(folder, 'c'));
-    const child = spawn(process.execPath, [executable, 'recover', '--data-dir', join(folder, 'c', 'node-1')]);
+    const child = spawn(process.execPath, [executable, 'dr', 'promote', '--data-dir', join(folder, 'c', 'node-1')]);
 
     child.stderr.on('data', (text) => void (String(text).endsWith('> ') && child.kill('SIGINT')));
 

@@ -25,7 +25,7 @@ export class Build {
     return import(pathToFileURL(join(this.root, file)).href);
   }
 
-  /** The entry `quorate`. Today's types describe that of every release, because none of its forms may go. */
+  /** The entry `quorate`. Today's types describe all that the tests use of any release. */
   async library(): Promise<Library> {
     return (await this.import(this.entries['.']?.default ?? '')) as Library;
   }

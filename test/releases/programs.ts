@@ -1,15 +1,10 @@
-// Programs in the forms of each release. Each returns what it has seen. `name` keeps their runs in one cluster apart.
+// Programs that follow the manual of the last release. Each returns what it has seen. `name` keeps their runs in one cluster apart.
 
 import { execFile } from 'node:child_process';
-import { createReadStream, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { defined } from '../../src/core/assert.ts';
 import { codeOf } from '../../src/core/errors.ts';
-import { taskId as asTaskId } from '../../src/core/ids.ts';
-import { silentLogger as logger } from '../../src/core/logger.ts';
-import { freeRange } from '../../daemon/node/addresses.ts';
-import { served } from '../support/polling.ts';
 import type { Build } from './build.ts';
 
 export interface Run {
@@ -17,7 +12,6 @@ export interface Run {
   readonly build: Build;
   readonly url: string;
   readonly name: string;
-  /** Has the file `snapshot`, which the release has saved. */
   readonly directory: string;
 }
 
@@ -56,35 +50,8 @@ export const worker: Program = async (run) => {
   return { values: [task.state, task.result, conflict], shapes: { submitted, task, event, key: await client.kv.get(name) } };
 };
 
-/** An agent without a worker, in the forms of 0.1.0. */
-export const positionalCalls: Program = async (run) => {
-  const { name } = run;
-  await using client = await connect(run);
-  const { agents, tasks, kv } = client;
-  const { generation } = await agents.register({ id: name, capabilities: [name], concurrency: 3, ttlMs: 300_000 });
-  await tasks.submitAll(['other', 'mine', 'mine'].map((type, i) => ({ id: `${name}-${i}`, type, requires: [name] })));
-  const claimed = await agents.claim(name, generation, 2, waitMs, ['mine']);
-  const { taskId, fence } = defined(claimed[0], 'a task is claimed');
-  const shapes = [
-    claimed,
-    await agents.heartbeat(name, generation, { status: 'idle', successRate: NaN } as object),
-    await tasks.heartbeat(taskId, fence, 1),
-    await tasks.complete(taskId, fence, 1),
-    await tasks.cancel(`${name}-0`),
-    await tasks.retry(`${name}-0`),
-    await agents.drain(name),
-    await agents.deregister(name),
-    await kv.put('..', 'up'),
-  ];
-  const hasFailed = await new Promise((resolve) => kv.putWith(`${name}/a`, 'v', resolve));
-  return {
-    values: [claimed.map(({ type }) => type), hasFailed, (await kv.list(`${name}/`)).items.map(({ value }) => value)],
-    shapes: Object.fromEntries(shapes.entries()),
-  };
-};
-
-/** The same in the forms of 1.0.0. */
-export const namedCalls: Program = async (run) => {
+/** An agent without a worker. */
+export const agentCalls: Program = async (run) => {
   const { name } = run;
   await using client = await connect(run);
   const { agents, tasks, kv } = client;
@@ -96,14 +63,14 @@ export const namedCalls: Program = async (run) => {
   const [next] = await agents.claim(name, generation, { waitMs });
   await kv.txn([{ key: `${name}/a`, value: 'v', ifVersion: 0 }]);
   const listed = [];
-  for await (const { value } of await Promise.resolve(kv.list(`${name}/`))) listed.push(value);
+  for await (const { value } of kv.list(`${name}/`)) listed.push(value);
   return {
     values: [blocked.state, next?.after?.[0]?.result, listed],
     shapes: { claimed, completed, left: await agents.deregister(name) },
   };
 };
 
-/** Steps, a sleep and children, in the forms of 1.1.0. */
+/** Steps, a sleep and children. */
 export const steps: Program = async (run) => {
   const { name } = run;
   await using client = await connect(run);
@@ -134,7 +101,7 @@ export const commands: Program = async ({ build, url, name }) => {
     'agent register X --capabilities c',
     'agent get X',
     'agent deregister X',
-    'task submit t --id X --requires nobody --lease-ms 5000 --payload [1]',
+    'task submit t --id X --requires nobody --lease 5s --payload [1]',
     'task get X',
     'task cancel X',
     'task wait X',
@@ -171,42 +138,4 @@ worker.run()`;
     cwd: join(build.root, 'sdk'),
   });
   return { values: JSON.parse(stdout) };
-};
-
-/** Restores the snapshot into a node within this process, with the exports of 0.1.0. */
-export const embeddedNode: Program = async ({ build, directory, name }) => {
-  const quorate = await build.library();
-  const { nodeId, privateKeyBytes: privateKey } = await quorate.createIdentity();
-  const [port, host, place] = [await freeRange(2), '127.0.0.1', { dataDir: join(directory, name), clusterId: name, nodeId }];
-  const member = { nodeId, name, http: `http://${host}:${port}`, peer: `${host}:${port + 1}` };
-  mkdirSync(place.dataDir);
-  await quorate.foundStore(place, await quorate.loadSnapshot(createReadStream(join(directory, 'snapshot'))));
-  const node = await quorate.startNode({
-    dataDir: place.dataDir,
-    genesis: { version: 1, clusterId: name, members: [member] },
-    name,
-    privateKey,
-    peerHost: host,
-    peerPort: port + 1,
-    heartbeatMs: 100,
-    electionTimeoutMs: 1000,
-    snapshotBytes: 2 ** 26,
-    logger,
-    onFatal: (error) => {
-      throw error;
-    },
-  });
-  const api = await quorate.startApi(node.service, { host, port, logger });
-  const key = await served(`${member.http}/v1/kv/kept/plain`);
-  await api.stop();
-  await node.stop();
-  const { state, ...end } = await quorate.readStoredState(place);
-  const refusal = await quorate.inspectSnapshot(createReadStream(join(build.root, 'package.json'))).catch((error: unknown) => error);
-  const kinds = [
-    node instanceof quorate.Node,
-    refusal instanceof quorate.SnapshotFileError,
-    quorate.loadIdentity(privateKey).nodeId === nodeId,
-  ];
-  const { type, maxAttempts } = structuredClone(defined(state.tasks.get(asTaskId('dead')), 'the task is restored'));
-  return { values: [key, state.keys.get('kept/plain')?.value, kinds, type, maxAttempts], shapes: end };
 };

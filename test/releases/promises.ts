@@ -1,4 +1,5 @@
-// `npm run test:releases`: the two promises of docs/compatibility.md, against a build of each release.
+// `npm run test:releases`: the two promises of docs/compatibility.md. A build of each release stores data, and
+// the last one also runs programs.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { defined } from '../../src/core/assert.ts';
+import { codeOf } from '../../src/core/errors.ts';
 import { allDeadTasks } from '../../src/tasks/limits.ts';
 import { verifyCertificate } from '../../src/verify/index.ts';
 import { buildCommit } from '../../tools/build/built-commit.ts';
@@ -15,7 +17,7 @@ import { until } from '../support/polling.ts';
 import { Build, today } from './build.ts';
 import { missing, textOf } from './facts.ts';
 import { heldLock, lockCalls, lockCommands, pythonLocks } from './locks.ts';
-import { commands, embeddedNode, namedCalls, positionalCalls, type Program, python, type Seen, steps, worker } from './programs.ts';
+import { agentCalls, commands, type Program, python, type Seen, steps, worker } from './programs.ts';
 import { call, libraryTask, readAll, store, type Storing, storingTask } from './stored-data.ts';
 import { surfaceOf } from './surface.ts';
 import {
@@ -33,16 +35,36 @@ interface Release {
   readonly version: string;
   readonly commit: string;
   readonly stateVersion: number;
-  readonly programs: Readonly<Record<string, Program>>;
   /** Data that not every release can store. */
   readonly data: readonly Storing[];
   readonly unfinished?: Readonly<Record<string, Work>>;
-  /** Parts of its surface that are not compared. */
-  readonly exempt: readonly RegExp[];
 }
 
-/** The type of the export `version` was the number of the release itself. */
-const ownVersion = /^signature quorate version /;
+const programsOfManual: Readonly<Record<string, Program>> = {
+  worker,
+  agentCalls,
+  commands,
+  python,
+  steps,
+  lockCommands,
+  lockCalls,
+  pythonLocks,
+};
+
+/** Parts of the last release's surface that are not compared. */
+const exempt: readonly RegExp[] = [
+  // The type of the export `version` was the number of the release itself.
+  /^signature quorate version /,
+  // Its manual shows none of the following. The exports of the server:
+  /^(signature|exports) quorate (startNode|startApi|foundStore|readStoredState|(create|load)Identity|(inspect|load)Snapshot)\b/,
+  /^(signature|exports) quorate (type )?(Node|NodeConfig|Genesis|Roster|MemberInfo|Gossip(Host|HostOptions|Settings)|Snapshot(Contents|FileError))\b/,
+  // Forms of calls, and parts of their answers:
+  /^signature quorate type QuorateClient\.agents\.claim( \([34]\): number| ?\([5-7]\))/,
+  /^signature quorate type QuorateClient\.kv(\.list \(\): Promise|\.list\(\) \.(cursor|items):| ?\.putWith)/,
+  /^signature quorate type QuorateClient\.(agents|tasks)\.\w+\(\) ?\.(ok|value)\b/,
+  /^signature quorate Worker \([23]\)/,
+  /^command quorate batch (results|retry|cancel) 0 arguments$/,
+];
 
 const organizedWork: readonly Storing[] = [
   ['PUT', 'queues/kept', { weight: 5, maxRunning: 3, rate: { count: 2, perMs: 1000 }, budget: { usd: { limit: 20, reserve: 0.5 } } }],
@@ -59,62 +81,44 @@ const releases: readonly Release[] = [
     version: '0.1.0',
     commit: '59d5173',
     stateVersion: 1,
-    programs: { worker, positionalCalls, commands, embeddedNode },
     data: [
       storingTask('deep', { payload: JSON.parse(`${'['.repeat(200)}${']'.repeat(200)}`) }),
       storingTask('cut', { payload: ['\ud83d'] }),
-    ],
-    exempt: [
-      // Many of its answers are `unknown`, and its other types lead into the node's insides. The programs stand for them.
-      /^signature /,
-      // The refusals in docs/upgrades.md.
-      /^route \/v1\/members\/join POST body \.token:/,
-      /^route \/v1\/secrets\/\{\} PUT body \.value:/,
     ],
   },
   {
     version: '1.0.0',
     commit: 'fb8c23c5',
     stateVersion: 5,
-    programs: { worker, namedCalls, commands, python },
     data: organizedWork,
-    exempt: [ownVersion],
   },
   {
     version: '1.1.0',
     commit: '9bb433b0',
     stateVersion: 6,
-    programs: { worker, namedCalls, python, steps },
     data: organizedWork,
     unfinished: { archivedBatch, halfDoneWorktree, sleepingSteps },
-    exempt: [ownVersion],
   },
   {
     version: '1.2.0',
     commit: '9c7602fa',
     stateVersion: 7,
-    programs: { worker, namedCalls, python, steps },
     data: organizedWork,
     unfinished: { machineOfUp, halfDoneLanding, halfDoneTable },
-    exempt: [ownVersion],
   },
   {
     version: '1.3.0',
     commit: '3e9b502e',
     stateVersion: 8,
-    programs: { worker, steps, lockCommands, lockCalls, pythonLocks },
     data: organizedWork,
     unfinished: { heldLock },
-    exempt: [ownVersion],
   },
   {
     version: '1.4.0',
     commit: '3e28c3d7',
     stateVersion: 9,
-    programs: { worker, namedCalls, commands, python, steps, lockCommands, lockCalls, pythonLocks },
     data: organizedWork,
     unfinished: { archivedBatch, sleepingSteps, heldLock },
-    exempt: [ownVersion],
   },
 ];
 
@@ -136,12 +140,10 @@ function changes(before: unknown, now: unknown, compared: keyof Seen, path = '')
     .flatMap((name) => changes(Reflect.get(before, name), Reflect.get(now, name), compared, `${path}.${name}`));
 }
 
-/** With these flags, a stall of the machine causes no election. */
-const steady = ['--election-timeout-ms', '3000'];
+/** With this timeout, a stall of the machine causes no election. */
+const steadyMs = 3000;
 
-let surfaceOfToday: ReturnType<typeof surfaceOf> | undefined;
-
-for (const { version, commit, stateVersion, programs, data, unfinished = {}, exempt } of releases)
+for (const { version, commit, stateVersion, data, unfinished = {} } of releases)
   describe(`release ${version}`, () => {
     let release: Build;
     let removeBuild: (() => Promise<void>) | undefined;
@@ -153,6 +155,8 @@ for (const { version, commit, stateVersion, programs, data, unfinished = {}, exe
     const seen = new Map<string, Seen>();
     const begun = new Map<string, Begun>();
     const hasHistoryAndSteps = stateVersion >= 6;
+    const isLast = version === releases.at(-1)?.version;
+    const programs = isLast ? programsOfManual : {};
 
     const openVote = async (subject: string) => String((await call(url, 'POST', 'votes', { subject, timeoutMs: 3_600_000 }))['id']);
     const approve = async (build: Build, vote: string, voters: readonly string[]): Promise<void> => {
@@ -171,7 +175,11 @@ for (const { version, commit, stateVersion, programs, data, unfinished = {}, exe
     });
 
     before('stores data and runs its programs', async () => {
-      urls = await release.createCluster(directory, 4, ...steady);
+      urls = await release.createCluster(
+        directory,
+        4,
+        version === '0.1.0' ? `--election-timeout-ms=${steadyMs}` : `--election-timeout=${steadyMs}ms`,
+      );
       [url = ''] = urls;
       for (const [name, work] of Object.entries(unfinished)) begun.set(name, await work({ build: release, url, name, directory }));
       stored = await readAll(url, [...(await store(release, url, data)), ...[...begun.values()].flatMap(({ paths }) => paths)]);
@@ -189,7 +197,9 @@ for (const { version, commit, stateVersion, programs, data, unfinished = {}, exe
       await release.run('dev', 'down', '--dir', directory);
     });
 
-    before("has its directories opened by today's nodes", () => today.run('dev', 'up', '--detach', '--dir', directory, ...steady));
+    before("has its directories opened by today's nodes", () =>
+      today.run('dev', 'up', '--detach', '--dir', directory, `--election-timeout=${steadyMs}ms`),
+    );
 
     after(async () => {
       await today.run('dev', 'down', '--dir', directory);
@@ -216,7 +226,9 @@ for (const { version, commit, stateVersion, programs, data, unfinished = {}, exe
 
       expect(await call(url, 'GET', `votes/${votes.open}?wait=60s`)).to.include({ outcome: 'approve' });
       expect(verifyCertificate(JSON.stringify(votes.certificate), genesis, { subject: 'decided' })).to.include({ valid: true });
-      expect(await client.tasks.submit(libraryTask)).to.include({ created: false });
+      // The library of 0.1.0 gave a task another digest, so its repeat is refused.
+      const repeat = await client.tasks.submit(libraryTask).then(({ created }) => ({ created }), codeOf);
+      expect(repeat).to.deep.equal(version === '0.1.0' ? 'id_conflict' : { created: false });
       expect(await client.tasks.complete('running', Number(stored['tasks/running']?.['fence']), 1)).to.include({ state: 'succeeded' });
       expect(await client.tasks.retry('dead')).to.include({ state: 'pending' });
     });
@@ -234,32 +246,6 @@ for (const { version, commit, stateVersion, programs, data, unfinished = {}, exe
             .to.have.length(1)
             .and.containSubset([{ id: 'running', result: 1 }]);
         }
-      });
-
-    if (!hasHistoryAndSteps)
-      it('gives its worker no task with saved steps, which it would repeat', async () => {
-        const [now, then] = [await today.library(), await release.library()];
-        await using client = now.createClient({ endpoints: urls });
-        await using oldClient = then.createClient({ endpoints: urls });
-        const saver = now.createWorker({ client, agent: { id: 'saver', capabilities: [] } });
-        const old = then.createWorker({ client: oldClient, agent: { id: 'old', capabilities: [], concurrency: 1 } });
-        const taken: string[] = [];
-        saver.onTask('stepped', (_, context) => context.waitFor('go'));
-        old.onTask('stepped', async ({ id }) => taken.push(id));
-        await saver.start();
-        await client.tasks.submit({ id: 'with-steps', type: 'stepped' });
-        await until('the wait', async () => (await client.tasks.get('with-steps')).state === 'blocked' || undefined);
-        await saver.drain();
-
-        await client.tasks.signal('with-steps', 'go');
-        await client.tasks.submit({ id: 'without-steps', type: 'stepped' });
-        await old.start();
-        await client.tasks.result('without-steps');
-        await old.drain();
-
-        expect(taken).to.deep.equal(['without-steps']);
-        expect(await client.tasks.get('with-steps')).to.include({ state: 'pending' });
-        await client.tasks.cancel('with-steps');
       });
 
     for (const [name, program] of Object.entries(programs))
@@ -281,9 +267,10 @@ for (const { version, commit, stateVersion, programs, data, unfinished = {}, exe
       }
     });
 
-    it('has lost nothing of its surface', async () => {
-      const lost = missing(await surfaceOf(release), await (surfaceOfToday ??= surfaceOf(today)));
+    if (isLast)
+      it('has lost nothing of its surface', async () => {
+        const lost = missing(await surfaceOf(release), await surfaceOf(today));
 
-      expect(textOf(lost.filter((fact) => !exempt.some((pattern) => pattern.test(fact.join(' ')))))).to.equal('');
-    });
+        expect(textOf(lost.filter((fact) => !exempt.some((pattern) => pattern.test(fact.join(' ')))))).to.equal('');
+      });
   });

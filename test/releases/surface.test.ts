@@ -18,7 +18,7 @@ describe('releases: the surface (transcripts of what programs rely on)', () => {
   });
 
   it('has lost nothing', () => {
-    const advice = `restore these, in a file named legacy if they have a successor; delete from ${file} only what no release has`;
+    const advice = `restore these; delete from ${file} only what the last release's manual lacks, or what has its step in the changelog`;
 
     expect(textOf(missing(recorded(), offered)), advice).to.equal('');
   });

@@ -1,7 +1,7 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Help } from 'commander';
 import type { Build } from './build.ts';
 import type { Fact } from './facts.ts';
 import { typeFacts } from './type-facts.ts';
@@ -12,15 +12,15 @@ export async function surfaceOf(build: Build): Promise<readonly Fact[]> {
 }
 
 async function programOf(build: Build): Promise<Command> {
-  const file = ['dist/daemon/program.js', 'dist/daemon/cli.js'].find((each) => existsSync(join(build.root, each)));
-  const { createProgram } = (await build.import(file ?? '')) as { createProgram: (context: object) => Promise<Command> };
+  const { createProgram } = (await build.import('dist/daemon/program.js')) as { createProgram: (context: object) => Promise<Command> };
   return await createProgram({ env: {}, interrupt: new AbortController().signal });
 }
 
-/** Each setting is a flag of `start`, a key of node.toml and a variable, all from one table. */
+/** Each setting is a flag of `start`, a key of node.toml and a variable, all from one table. Hidden names are left out. */
 function* commandFacts(command: Command, path: string): Generator<Fact> {
   const subject = path === 'quorate start' ? 'settings and command quorate start' : `command ${path}`;
-  const { registeredArguments: given, options } = command;
+  const given = command.registeredArguments;
+  const options = command.options.filter(({ hidden }) => !hidden);
   for (let count = given.filter(({ required }) => required).length; count <= given.length; count++) yield [subject, `${count} arguments`];
   if (given.some(({ variadic }) => variadic)) yield [subject, 'more arguments'];
   if (!options.some(({ mandatory }) => mandatory)) yield [subject, 'no flag'];
@@ -29,12 +29,13 @@ function* commandFacts(command: Command, path: string): Generator<Fact> {
       if (!required) yield [subject, flag];
       for (const value of required || optional ? ['VALUE', ...argChoices] : []) yield [subject, `${flag} ${value}`];
     }
-  for (const each of command.commands) for (const name of [each.name(), ...each.aliases()]) yield* commandFacts(each, `${path} ${name}`);
+  const shown = new Help().visibleCommands(command).filter((each) => command.commands.includes(each));
+  for (const each of shown) yield* commandFacts(each, `${path} ${each.name()}`);
 }
 
 function* pythonFacts({ root }: Build): Generator<Fact> {
   const file = join(root, 'sdk', 'quorate.py');
-  const source = existsSync(file) ? readFileSync(file, 'utf8') : '';
+  const source = readFileSync(file, 'utf8');
   let owner = '';
   for (const [, indent, kind, name = '', list = ''] of source.matchAll(/^( {4})?(?:async )?(class|def) (\w+)(?:\((.*?)\)(?= ->|:))?/gms)) {
     if (indent === undefined) owner = kind === 'class' ? name : '_';

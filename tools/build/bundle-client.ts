@@ -1,10 +1,9 @@
 // Makes dist/client, the npm package `quorate-client`, from the compiled libraries of `quorate`. The packages that they
 // use are bundled, so an install runs no script, and has the versions of package-lock.json.
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
-import { build, type Plugin } from 'esbuild';
+import { dirname, join, relative } from 'node:path';
+import { build } from 'esbuild';
 import { z } from 'zod';
-import * as legacy from '../../src/legacy.ts';
 import { noticesOf } from './notices.ts';
 
 const target = 'dist/client';
@@ -31,26 +30,11 @@ function write(place: string, text: string): void {
   writeFileSync(join(target, place), text);
 }
 
-// The exports of src/legacy.ts load the server. Their names stay, so that a program's imports link with both packages.
-const refusalOf = (name: string): string => `${name} needs the server, which quorate-client lacks; import it from quorate`;
-const standIns = Object.keys(legacy).map((name) => ({
-  code: `export function ${name}() { throw new Error('${refusalOf(name)}'); }\n`,
-  declaration: `/** @deprecated ${refusalOf(name)}. */\nexport declare const ${name}: never;\n`,
-}));
-
-const withoutServer: Plugin = {
-  name: 'without-server',
-  setup: (bundler) =>
-    bundler.onLoad({ filter: /legacy\.js$/ }, ({ path }) =>
-      path === resolve('dist/src/legacy.js') ? { contents: standIns.map(({ code }) => code).join('') } : undefined,
-    ),
-};
-
 /** Copies the declarations that the entries reach. */
 function copyDeclarations(): void {
   const files = new Set(entries.map(({ types }) => join(types)));
   for (const file of files) {
-    const text = file === 'dist/src/legacy.d.ts' ? standIns.map(({ declaration }) => declaration).join('') : readFileSync(file, 'utf8');
+    const text = readFileSync(file, 'utf8');
     write(placeOf(file), `/// <reference types="node" />\n${text}`);
     for (const [, module = ''] of text.matchAll(/(?:^(?:import|export)\b.* from |^import |\bimport\()['"]([^'"]+)['"]/gm)) {
       if (module.startsWith('.')) files.add(join(dirname(file), module.replace(/\.[jt]s$/, '.d.ts')));
@@ -73,7 +57,6 @@ const { metafile } = await build({
   keepNames: true,
   // This entry of msgpackr doesn't look for its native add-on.
   alias: { msgpackr: './node_modules/msgpackr/index.js' },
-  plugins: [withoutServer],
   metafile: true,
   logLevel: 'warning',
 });

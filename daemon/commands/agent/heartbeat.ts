@@ -45,9 +45,7 @@ async function heartbeat(id: string, flags: HeartbeatFlags, { http, printer }: S
     return printer.value(answer, () => `heartbeat of agent ${id} sent`);
   }
   const body = { generation: flags.generation, values: Object.fromEntries(flags.set) };
-  const { generation, values } = valuesAnswer.parse(
-    await http.request('POST', `${path}/values`, { body, isRepeatable: true }).catch(ifOld),
-  );
+  const { generation, values } = valuesAnswer.parse(await http.request('POST', `${path}/values`, { body, isRepeatable: true }));
   // The values have been published, and only the heartbeat needs a leader.
   const answer = await beat(generation).catch((error: unknown) => {
     if (!(error instanceof ApiError) || !isTemporaryCode(error.code, 'outage')) throw error;
@@ -55,10 +53,4 @@ async function heartbeat(id: string, flags: HeartbeatFlags, { http, printer }: S
   });
   const sent = answer === undefined ? `values of agent ${id} published` : `heartbeat of agent ${id} sent, and its values published`;
   return printer.value(Object.assign({}, answer, { values }), () => sent);
-}
-
-/** An agent that the node doesn't know is `unknown_agent`, so `not_found` means that the route is missing. */
-function ifOld(error: unknown): never {
-  if (!(error instanceof ApiError) || error.code !== 'not_found') throw error;
-  throw new ApiError('upgrade_unfinished', '--set needs a node of release 1.3.0 or later', 409, { cause: error });
 }

@@ -15,10 +15,8 @@ import type { Environment } from '../../../src/core/environment.ts';
 import { modelCapability } from '../../../src/core/instructions.ts';
 import { landingType } from '../../../src/core/landing.ts';
 import { typesLabel } from '../../../src/core/source.ts';
-import { versionWith } from '../../../src/core/state-rules.ts';
 import { backgroundTime } from '../../../src/core/system-time.ts';
 import { checkVoting } from '../../../src/executor/change/approval.ts';
-import { checkStateVersion } from '../../../src/executor/change/changes.ts';
 import type { ChangeOptions } from '../../../src/executor/change/options.ts';
 import type { Driver } from '../../../src/executor/drivers/driver.ts';
 import type { ExecutorHost } from '../../../src/executor/execution/host.ts';
@@ -168,10 +166,6 @@ async function serve(
     log(`agent ${agent.id} ${isHolder ? 'holds' : "doesn't hold"} the seat of group ${agent.group}${isHolder ? `, fence ${fence}` : ''}`),
   );
   const start = async (): Promise<void> => {
-    if (worktree !== undefined) await checkStateVersion(client, stop);
-    // An earlier cluster would give it tasks that are not meant for a model.
-    if (agent.capabilities.includes(modelCapability))
-      await checkStateVersion(client, stop, versionWith.instructions, `--model needs state version ${versionWith.instructions}`);
     if (worktree?.vote === true) await checkVoting(client, stop);
     await options.access?.open(stop);
     await worker.start(stop);

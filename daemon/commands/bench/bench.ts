@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { type Command, Option } from 'commander';
-import { duration, durationFrom, formerly, seedNumber, someOf, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
+import { duration, durationFrom, seedNumber, someOf, wholeNumber, wholeNumbers } from '../../cli/arguments.ts';
 import { BenchProgress } from '../../bench/progress.ts';
 import { admitOwnClients } from '../../bench/open-nodes.ts';
 import type { Context } from '../../cli/context.ts';
@@ -193,7 +193,7 @@ function addTasksBench(bench: Command, progress: BenchProgress): void {
     .addOption(
       new Option('--beside <system>', 'also measure the workers of another system; needs redis-server and npm').choices(['bullmq']),
     );
-  formerly(tasks, { workers: 'outstanding' }).action(
+  tasks.action(
     progress.of(async (flags: TasksFlags, command: Command) => {
       const { benchTasks } = await import('../../bench/tasks.ts');
       const steps = () =>

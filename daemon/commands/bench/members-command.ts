@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { duration, formerly, wholeNumber } from '../../cli/arguments.ts';
+import { duration, wholeNumber } from '../../cli/arguments.ts';
 import type { BenchProgress } from '../../bench/progress.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
@@ -25,9 +25,7 @@ export function addMembersBench(bench: Command, progress: BenchProgress): void {
     .option('--seconds <n>', 'seconds between changes', wholeNumber(1, 3600), 3)
     .option('--heartbeat <duration>', "interval of the leader's heartbeats in milliseconds", duration, 100)
     .option('--election-timeout <duration>', 'time without a heartbeat until an election, in milliseconds', duration, 1000);
-  formerly(members, { 'heartbeat-ms': 'heartbeat', 'election-timeout-ms': 'election-timeout' }).action(
-    progress.of((flags: MembersFlags) => benchMembers(flags, wantsJson(members, context), context)),
-  );
+  members.action(progress.of((flags: MembersFlags) => benchMembers(flags, wantsJson(members, context), context)));
 }
 
 async function benchMembers(

@@ -61,11 +61,11 @@ export function addChaosCommands(program: Command, context: Context): void {
     .addOption(new Option('--size <size>', 'how much on each node').argParser(megabytes).default(256, '256MB'));
   fault('processor', "keep the nodes' event loops busy")
     .addHelpText('after', example('quorate chaos processor leader --percent 90'))
-    .alias('cpu')
     .option('--percent <n>', 'share of the time', wholeNumber(1, 95, percentIn), 80);
-  fault('disk', 'let nodes find no free space on their disks; nothing is written to fill them')
-    .addHelpText('after', example('quorate chaos disk node-2'))
-    .alias('full-disk');
+  fault('disk', 'let nodes find no free space on their disks; nothing is written to fill them').addHelpText(
+    'after',
+    example('quorate chaos disk node-2'),
+  );
 
   chaos
     .command('status')

@@ -12,7 +12,7 @@ import { addDrill } from './drill.ts';
 import { asPromote } from './promote.ts';
 import { addSwitchover } from './switchover.ts';
 
-/** `dr …`, and `recover`, the old name of `dr promote`. */
+/** `dr …`. */
 export function addRecoveryCommands(program: Command, context: Context): void {
   const dr = program.command('dr').description('prepare for a disaster, move to another region, recover from a lost majority');
   addCheck(dr, context);
@@ -28,13 +28,6 @@ export function addRecoveryCommands(program: Command, context: Context): void {
   addDrill(dr, context);
   addKeyCommands(dr, context);
   addVerify(dr, context);
-  asPromote(
-    program
-      .command('recover', { hidden: true })
-      .description('the old name of `dr promote`')
-      .addHelpText('after', example('quorate recover --data-dir /var/lib/quorate --dry-run')),
-    context,
-  );
 }
 
 function addKeyCommands(dr: Command, context: Context): void {

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { cellOf } from '../../../src/core/cell.ts';
 import { type AgentAnswer, agentSchema, groupSchema } from '../../cli/answers/agents.ts';
-import { lockIn, lockPath } from '../../cli/answers/locks.ts';
+import { lockPath, lockSchema } from '../../cli/answers/locks.ts';
 import { membersSchema, statusSchema } from '../../cli/answers/status.ts';
 import { type TaskAnswer, taskSchema } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
@@ -13,7 +13,6 @@ import { checkInside } from '../../cli/member-names.ts';
 import { readRegistry } from '../../cli/registry-reads.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
-import { orMissing } from '../../cli/watch.ts';
 import { lostStores, viewsOf } from '../../doctor/member-view.ts';
 import { memberNamed } from '../member.ts';
 import { historySchema, mendedText, partitionSchema } from '../../cli/answers/partition.ts';
@@ -84,7 +83,7 @@ async function showAgent(session: Session, id: string): Promise<void> {
   const tasksIn = async (state: string): Promise<readonly TaskAnswer[]> =>
     pageWith(taskSchema).parse(await http.request('GET', '/v1/tasks', { query: { agent: id, state, limit, consistency } })).items;
   const held = (await Promise.all(heldStates.map(tasksIn))).flat();
-  // A cluster of an older state version has no seats.
+  // The group may be gone by now.
   const groupNamed = (name: string): Promise<unknown> =>
     http.request('GET', `/v1/groups/${encodeURIComponent(name)}`, { query: { consistency } }).catch((error: unknown) => {
       if (!(error instanceof CliError) || error.exitCode !== exitCodes.notFound) throw error;
@@ -152,8 +151,8 @@ async function onlyElsewhere(id: string, able: readonly AgentAnswer[], { http }:
 
 async function showLock(session: Session, name: string): Promise<void> {
   const query = { consistency: session.settings.consistency };
-  const answer = await session.http.request('GET', lockPath(name), { query }).catch(orMissing);
-  show(session, explainLock(lockIn(answer), Date.now()), { lock: answer });
+  const answer = await session.http.request('GET', lockPath(name), { query });
+  show(session, explainLock(lockSchema.parse(answer), Date.now()), { lock: answer });
 }
 
 async function memberAt(session: Session, id: string): Promise<Session['http']> {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Command } from 'commander';
 import type { Environment } from '../../../src/core/environment.ts';
 import { lockBounds } from '../../../src/state/bounds.ts';
-import { brokenLockIn, lockPath } from '../../cli/answers/locks.ts';
+import { brokenLockSchema, lockPath } from '../../cli/answers/locks.ts';
 import { duration, durationFrom, durationText, wholeNumber } from '../../cli/arguments.ts';
 import { clusterVariables } from '../../cli/cluster-variables.ts';
 import type { Context } from '../../cli/context.ts';
@@ -10,7 +10,6 @@ import { CommandExit, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
-import { orMissing } from '../../cli/watch.ts';
 import { runUnderLock } from './run-under-lock.ts';
 import { followLock, listLocks, showLock } from './show-locks.ts';
 
@@ -102,8 +101,8 @@ async function run(name: string, command: readonly string[], flags: RunFlags, se
 }
 
 async function breakLock(path: string, { http, printer }: Session): Promise<void> {
-  const answer = await http.request('POST', `${path}/break`, {}).catch(orMissing);
-  const { name, broken, graceMs: passesInMs } = brokenLockIn(answer);
+  const answer = await http.request('POST', `${path}/break`, {});
+  const { name, broken, graceMs: passesInMs } = brokenLockSchema.parse(answer);
   const holders = broken.map(({ owner = 'a client without a name', fence }) => `${owner} (fence ${fence})`).join(', ');
   printer.value(answer, () =>
     broken.length === 0 ? `${name} is free` : `broke the lock ${name} of ${holders}; it passes on within ${durationText(passesInMs)}`,

@@ -1,9 +1,9 @@
 import { pageWith } from '../../../src/contract/lenient.ts';
-import { lockIn, type LockAnswer, lockSchema } from '../../cli/answers/locks.ts';
+import { type LockAnswer, lockSchema } from '../../cli/answers/locks.ts';
 import { everyItem } from '../../cli/http.ts';
 import { fieldText } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
-import { orMissing, polled } from '../../cli/watch.ts';
+import { polled } from '../../cli/watch.ts';
 
 type Place = LockAnswer['waiters'][number] & Partial<LockAnswer['holders'][number]>;
 
@@ -17,8 +17,8 @@ function stateOf({ fence, ended, keptUntil }: Place): string {
 const rowOf = (place: Place): string[] => [stateOf(place), `${place.fence ?? '-'}`, place.owner ?? '-', place.since, place.value ?? '-'];
 
 export async function showLock(path: string, { http, printer, settings: { consistency } }: Session): Promise<void> {
-  const answer = await http.request('GET', path, { query: { consistency } }).catch(orMissing);
-  const { name, holders, waiters } = lockIn(answer);
+  const answer = await http.request('GET', path, { query: { consistency } });
+  const { name, holders, waiters } = lockSchema.parse(answer);
   if (printer.format !== 'table' || holders.length === 0) return printer.value(answer, () => `${name} is free`);
   return printer.rows<Place>(answer, [...holders, ...waiters], head, rowOf);
 }
@@ -34,6 +34,7 @@ export async function listLocks({ http, printer, settings: { consistency } }: Se
 }
 
 export async function followLock(path: string, session: Session): Promise<void> {
+  const lockIn = (answer: unknown): LockAnswer => lockSchema.parse(answer);
   for await (const lock of polled(session, path, lockIn, ({ version }) => version)) session.printer.event(lock, () => lineOf(lock));
 }
 

@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -21,7 +21,8 @@ function addTaskVerbs(batch: Command, context: Context): void {
     .argument('[file]', 'the rows; the same as --from')
     .addHelpText('after', example('quorate batch submit translate texts.csv --id spring'))
     .action((type: string | undefined, file: string | undefined, flags: SubmitFlags, command: Command) => {
-      const from = namedOnce('file', [file, flags.from], 'submit TYPE FILE');
+      const [from, second] = [file, flags.from].filter((each) => each !== undefined);
+      if (from === undefined || second !== undefined) throw usageError('name one file', 'write `quorate batch submit TYPE FILE`');
       return submitTasks(type, { ...flags, from }, openSession(command, context));
     });
   const add = (
@@ -32,23 +33,12 @@ function addTaskVerbs(batch: Command, context: Context): void {
     batch
       .command(verb)
       .description(`${description}, like \`task ${verb} --batch\``)
-      .usage('[options] <id>')
-      .argument('[id]', 'the id of the batch')
-      .addOption(new Option('--batch <id>').hideHelp())
+      .argument('<id>', 'the id of the batch')
       .addHelpText('after', example(`quorate batch ${verb} spring`))
-      .action((id: string | undefined, flags: Selection, command: Command) =>
-        action({ ...flags, batch: namedOnce('batch', [id, flags.batch], `${verb} ID`) }, command),
-      );
+      .action((id: string, flags: Selection, command: Command) => action({ ...flags, batch: id }, command));
   withResultFlags(add('results', 'print the rows with their outcomes', (flags, command) => showResults(flags, command, context)));
   withRetryFlags(
     withNarrowing(add('retry', 'requeue the failed rows', (flags, command) => retryTasks(undefined, flags, command, context))),
   );
   withNarrowing(add('cancel', 'cancel the unfinished rows', (flags, command) => cancelMany(flags, openSession(command, context))));
-}
-
-/** The value of either an argument or the flag that means the same. */
-function namedOnce(noun: string, values: readonly (string | undefined)[], usage: string): string {
-  const [value, second] = values.filter((each) => each !== undefined);
-  if (value === undefined || second !== undefined) throw usageError(`name one ${noun}`, `write \`quorate batch ${usage}\``);
-  return value;
 }

@@ -41,7 +41,7 @@ async function compared(part: readonly Line[], { http }: Session): Promise<reado
     const answer = await http.request('POST', '/v1/tasks/compare', { body: part.map(({ task }) => task), isRepeatable: true });
     return answerSchema.parse(answer).items.map(({ known }) => known);
   } catch (error) {
-    // A node of an earlier release can't compare. It still rejects each task that differs.
+    // A node of 1.4.0 can't compare. It still rejects each task that differs.
     if (error instanceof ApiError && (error.status === 404 || error.status === 405)) return [];
     if (!(error instanceof CliError)) throw error;
     const next = error.exitCode === exitCodes.timeout ? adviceOf('timeout') : error.next;

@@ -8,7 +8,7 @@ import { taskArgument } from '../../../src/core/ids.ts';
 import { baseStep } from '../../../src/core/source.ts';
 import { type FailedState, failedStates } from '../../../src/tasks/task.ts';
 import { submittedSchema, type TaskAnswer, taskPath, taskSchema } from '../../cli/answers/tasks.ts';
-import { durationFrom, formerly, keyword, list, type PageFlags, someOf, wholeNumber, withPages } from '../../cli/arguments.ts';
+import { durationFrom, keyword, list, type PageFlags, someOf, wholeNumber, withPages } from '../../cli/arguments.ts';
 import { askedCell } from '../../cli/cells.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
@@ -199,7 +199,7 @@ export function withSubmitFlags(submit: Command): Command {
     .addOption(
       new Option('--after-failure <rule>', 'if a task of --after fails (default: wait for its retry)').choices(['wait', 'cancel', 'run']),
     );
-  return formerly(submit, { 'lease-ms': 'lease', 'deadline-ms': 'deadline', 'delay-ms': 'delay' });
+  return submit;
 }
 
 /** Submits one task, or those of the file of `--from`. */

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { membersSchema } from '../../cli/answers/status.ts';
-import { choiceIn, durationFrom, formerly, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
+import { choiceIn, durationFrom, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -61,7 +61,7 @@ function addOpening(vote: Command, context: Context): void {
     .option('--wait', 'wait for the certificate and write it to --cert; exit 7 if the voters reject, or no option wins')
     .option('--cert <file>', 'where --wait writes the certificate (default cert-<first digits of the id>.json)')
     .option('--expect <option>', 'with --wait: exit 0 only for this outcome, even if it is reject');
-  formerly(open, { 'timeout-ms': 'open-for' }).action(
+  open.action(
     async (subject: string, { wait = false, cert, payload, expect, openFor: timeoutMs, ...flags }: OpenFlags, command: Command) => {
       const session = openSession(command, context);
       if (expect !== undefined && !wait) throw usageError('--expect needs the outcome', 'add --wait');

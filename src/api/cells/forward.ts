@@ -57,6 +57,7 @@ const sentHeaders = [
   'a2a-version',
   'if-match',
   'if-none-match',
+  'if-unmodified-since',
 ];
 const keptHeaders = /^(quorate-[a-z-]+|location|content-disposition|retry-after|www-authenticate)$/;
 /** Longer than a node takes to give up a request by itself. A node that is frozen is noticed earlier. */

@@ -5,7 +5,6 @@ import { noQuery } from '../../contract/requests/general.ts';
 import { keyBody, keyDeleteQuery, keyListQuery, keyParams, keyQuery, touchBody, transactionBody } from '../../contract/requests/keys.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
-import { writeIfMatching } from '../legacy.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { fitting } from '../views.ts';
 import { watchRoute } from './watch.ts';
@@ -39,9 +38,8 @@ export const kvRoutes = (node: NodeService): Route[] => [
     query: noQuery,
     body: keyBody,
     answers: { 200: writtenKeyAnswer },
-    handle: async ({ params: { '*': key }, body: { value, ifVersion, ttlMs, ifHeld }, idempotencyKey, submit, header, check }) => {
-      const put = (version: number | undefined) => submit({ op: 'PutKey', key, value, ifVersion: version, ttlMs, ifHeld }, idempotencyKey);
-      const { index } = resultOf(await writeIfMatching(node, { key, ifVersion, header, check }, put));
+    handle: async ({ params: { '*': key }, body: { value, ifVersion, ttlMs, ifHeld }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'PutKey', key, value, ifVersion, ttlMs, ifHeld }, idempotencyKey));
       return { headers: indexHeader(index), body: { key, version: index, index } };
     },
   }),
@@ -90,9 +88,8 @@ export const kvRoutes = (node: NodeService): Route[] => [
     params: keyParams,
     query: keyDeleteQuery,
     answers: { 200: indexAnswer },
-    handle: async ({ params: { '*': key }, query: { ifVersion }, idempotencyKey, submit, header, check }) => {
-      const remove = (version: number | undefined) => submit({ op: 'DeleteKey', key, ifVersion: version }, idempotencyKey);
-      const { index } = resultOf(await writeIfMatching(node, { key, ifVersion, header, check }, remove));
+    handle: async ({ params: { '*': key }, query: { ifVersion }, idempotencyKey, submit }) => {
+      const { index } = resultOf(await submit({ op: 'DeleteKey', key, ifVersion }, idempotencyKey));
       return { headers: indexHeader(index), body: { index } };
     },
   }),

@@ -8,7 +8,6 @@ import type { BeatAnswer, NodeService } from '../../node/service.ts';
 import type { Subject } from '../../state/subject.ts';
 import { encodeSessionCommand, resultFields } from '../../wire/commands.ts';
 import { maxKeyLength, maxNameLength } from '../../state/bounds.ts';
-import type { SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import { maxSharedBeats } from '../../wire/limits.ts';
 import { FieldReader } from '../../wire/reader.ts';
@@ -37,7 +36,6 @@ import {
   ticketFor,
   touchFor,
 } from './requests.ts';
-import { asFirstWritten, isRoamingSession, soleSubscription } from '../legacy.ts';
 import { Arrivals } from './arrivals.ts';
 import { isOfAnotherLog } from '../events/new-events.ts';
 import { EventFeed } from './events.ts';
@@ -370,39 +368,17 @@ export class ClientConnection {
       );
       return;
     }
-    // Copies the command, which would otherwise keep the whole message in memory while it waits.
-    if (this.#sessions.size === 0 && command.session !== 0) this.#resume(id, command, Buffer.from(bytes));
-    else this.#submit(id, command, Buffer.from(bytes), this.#sessions.has(command.session));
-  }
-
-  /** A write of a client that has opened no session over this connection. */
-  #resume(id: number, command: SessionCommand, bytes: Uint8Array): void {
-    const state = this.#node.state();
-    const ended = state.sessions.endOf(command.session, state.index);
-    if (ended !== undefined) return this.#replies.send([id, 0, resultFields(ended)]);
-    if (command.session <= state.index) return this.#submit(id, command, bytes, isRoamingSession(state, command.session, this.#caller.id));
-    // This node may have yet to apply the opening.
-    if (!this.#room.requests.take(waitingBytes + bytes.length)) return this.#replies.send(failureReply(id, tooMuch));
-    return this.#node.atReadPoint('linearizable', (point) => {
-      this.#room.requests.free(waitingBytes + bytes.length);
-      if (!point.ok) this.#replies.send(failureReply(id, point.failure));
-      else if (command.session <= this.#node.state().index) this.#resume(id, command, bytes);
-      else this.#submit(id, command, bytes, false);
-    });
-  }
-
-  #submit(id: number, given: SessionCommand, bytes: Uint8Array, isOwnSession: boolean): void {
     const refused =
-      isOwnSession && given.by === undefined
-        ? streamRefusal(given.command, this.#caller)
-        : failure('invalid_argument', `session ${given.session} was not opened on this connection; send open first`);
+      this.#sessions.has(command.session) && command.by === undefined
+        ? streamRefusal(command.command, this.#caller)
+        : failure('invalid_argument', `session ${command.session} was not opened on this connection; send open first`);
     if (refused !== undefined) {
       this.#replies.send(failureReply(id, refused));
       return;
     }
-    const command = asFirstWritten(this.#node.state(), given);
     this.#writes++;
-    this.#node.submitEncoded(command, command === given ? bytes : encodeSessionCommand(command), (answer) => {
+    // Copies the command, which would otherwise keep the whole message in memory while it waits.
+    this.#node.submitEncoded(command, Buffer.from(bytes), (answer) => {
       this.#writes--;
       this.#replies.send(answer.ok ? [id, 0, resultFields(answer.value)] : failureReply(id, answer.failure));
     });
@@ -457,7 +433,7 @@ export class ClientConnection {
         return claimFor(this.#caller, node, claim, signal, inTurn, this.#handovers);
       }
       case 'sub': {
-        const [from, kinds, ts] = [r.int(), r.texts(32, 16), r.optional(() => r.int())];
+        const [from, kinds, ts] = [r.int(), r.texts(32, 16), r.int()];
         check();
         return await this.#subscribe(id, { from, ts, kinds });
       }
@@ -553,12 +529,8 @@ export class ClientConnection {
     this.#subscriptions.delete(id);
   }
 
-  async #subscribe(
-    id: number,
-    after: { readonly from: number; readonly ts: number | undefined; readonly kinds: readonly string[] },
-  ): Promise<null> {
-    const place = after.ts === undefined ? soleSubscription : id;
-    this.#unsubscribe(place);
+  async #subscribe(id: number, after: { readonly from: number; readonly ts: number; readonly kinds: readonly string[] }): Promise<null> {
+    this.#unsubscribe(id);
     if (this.#subscriptions.size >= maxSubscriptions)
       throw new QuorateError(failure('overloaded', `too many subscriptions on this stream; the limit is ${maxSubscriptions}`));
     if (!this.#room.requests.take(subscriptionBytes)) throw new QuorateError(tooMuch);
@@ -569,12 +541,12 @@ export class ClientConnection {
       this.#logger.error({ err: error }, 'cannot send events, so the stream is closed');
       this.#socket.terminate();
     });
-    this.#subscriptions.set(place, () => {
+    this.#subscriptions.set(id, () => {
       feed.end();
       this.#room.requests.free(subscriptionBytes);
     });
     const isStranger = await isOfAnotherLog(this.#node, after.from).catch((error: unknown) => {
-      if (feed.isBehind) this.#unsubscribe(place);
+      if (feed.isBehind) this.#unsubscribe(id);
       throw error;
     });
     if (isStranger && feed.isBehind) feed.restart();

@@ -24,8 +24,6 @@ export class EventFeed {
   readonly #node: Pick<NodeService, 'eventsAfter' | 'subscribe'>;
   readonly #turns: ClientTurns;
   readonly #kinds: readonly string[];
-  /** False for the library of 0.1.0, which sends no `ts`, and would take a gap for an event of the kinds it wants. */
-  readonly #hearsGaps: boolean;
   readonly #caller: Caller;
   readonly #send: (events: Uint8Array) => void;
   readonly #fail: (error: unknown) => void;
@@ -42,14 +40,13 @@ export class EventFeed {
       ts,
       kinds,
       caller = anyone,
-    }: { readonly from: number; readonly ts: number | undefined; readonly kinds: readonly string[]; readonly caller?: Caller },
+    }: { readonly from: number; readonly ts: number; readonly kinds: readonly string[]; readonly caller?: Caller },
     send: (events: Uint8Array) => void,
     fail: (error: unknown) => void,
   ) {
     this.#node = node;
     this.#turns = turns;
-    this.#place = { index: from, ts: ts ?? 0 };
-    this.#hearsGaps = ts !== undefined;
+    this.#place = { index: from, ts };
     this.#kinds = kinds;
     this.#caller = caller;
     this.#send = send;
@@ -59,7 +56,7 @@ export class EventFeed {
   /** Tells a client that comes from another cluster of the gap, and goes back to the beginning of this log. */
   restart(): void {
     this.#place = { index: 0, ts: 0 };
-    if (this.#hearsGaps) this.#send(encodeEvents([newLogGap]));
+    this.#send(encodeEvents([newLogGap]));
   }
 
   /** Sends the next part of the past and returns its approximate size. */
@@ -114,7 +111,7 @@ export class EventFeed {
     return events.filter(
       (event) =>
         isNewAfter(event, this.#place.index) &&
-        (event.kind === 'gap' ? this.#hearsGaps : this.#kinds.length === 0 || this.#kinds.includes(event.kind)) &&
+        (event.kind === 'gap' || this.#kinds.length === 0 || this.#kinds.includes(event.kind)) &&
         maySee(this.#caller, event),
     );
   }

@@ -13,7 +13,6 @@ import {
   subjectOf,
 } from '../../state/commands.ts';
 import { protoRule } from '../../state/input-rules.ts';
-import { digestsOfReleases } from '../../state/legacy.ts';
 import { submissionOf } from '../../state/submission.ts';
 import type { Caller } from '../callers.ts';
 
@@ -41,15 +40,12 @@ function encodingRefusal(command: SingleCommand, caller: Caller): Failure | unde
   if (json === undefined) return undefined;
   try {
     const value = parseJson(json.text);
-    const isForged = command.op === 'SubmitTask' && needsTrueDigest(command, caller) && !hasTrueDigest(command, value);
+    const isForged = command.op === 'SubmitTask' && needsTrueDigest(command, caller) && command.digest !== digestOf(command, value);
     return isForged ? refuse("the digest is not the SHA-256 of the task's fields and payload") : undefined;
   } catch (error) {
     return refuse(`the ${json.field} is not JSON: ${String(error)}`);
   }
 }
-
-const hasTrueDigest = (command: CommandOf<'SubmitTask'>, payload: unknown): boolean =>
-  command.digest === digestOf(command, payload) || digestsOfReleases(command, sha256).includes(command.digest);
 
 /**
  * With the id and digest of another client's next task, a client would have its own task taken for that one. And a vote

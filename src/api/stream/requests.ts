@@ -29,7 +29,6 @@ import { readReport, readUsage } from '../../wire/questions.ts';
 import { FieldReader } from '../../wire/reader.ts';
 import { decodeRequests, maxStreamMessageBytes, sizeOf, type StreamRequest } from '../../wire/stream.ts';
 import type { Caller } from '../callers.ts';
-import { usableReport } from '../legacy.ts';
 import { streamNeeds } from '../needs.ts';
 import type { ClientTurns } from '../../intake/fair-turns.ts';
 import type { Handovers } from './handovers.ts';
@@ -232,8 +231,8 @@ const unnamed = agentId('unnamed');
  */
 function reportIn(r: FieldReader): HeardReport {
   const value = r.any();
-  const given = isObject(value) ? value : {};
-  const reader = new FieldReader([...usableReport(given), given['seq']]);
+  const { status, load, latencyMs, successRate, seq } = isObject(value) ? value : {};
+  const reader = new FieldReader([status, load, latencyMs, successRate, seq]);
   const report = merged(readReport(reader), { seq: reader.optional(() => reader.int()) });
   if (!reader.ok) r.reject();
   return report;

@@ -1,14 +1,16 @@
 import type { AgentValues, ValueChanges } from '../../core/agent-values.ts';
 import { defaultTtlMs } from '../../state/bounds.ts';
-import { failedWith, nodeTooOld, ofKind } from '../answers.ts';
+import { type ClaimedRun, tasksOf } from '../../wire/claimed-runs.ts';
+import { ofKind } from '../answers.ts';
 import { agentNamed, checkAgent, checkGeneration, checkValues, inPath, isJudge } from '../arguments.ts';
-import type { LegacyAnswer } from '../legacy.ts';
 import type {
   AgentQuery,
   AgentRecord,
   NewAgent,
   AgentReport,
   CallOptions,
+  ClaimedTask,
+  ClaimOptions,
   ClusterStatus,
   DrainOptions,
   HeartbeatAnswer,
@@ -16,12 +18,11 @@ import type {
   RegisteredOptions,
   WriteOptions,
 } from '../types.ts';
-import { claimCall } from './claim.ts';
 import { labelQuery } from './history.ts';
 import type { Requester } from './requester.ts';
 
 type Registered = { generation: number; heartbeatMs: number };
-type Left = { index: number } & LegacyAnswer;
+type Left = { index: number };
 /** Sends a heartbeat, possibly in one message with those of other agents. */
 type SendBeat = (beat: [id: string, generation: number, report: AgentReport], options: CallOptions) => Promise<HeartbeatAnswer>;
 
@@ -41,19 +42,18 @@ export const agentCalls = (via: Requester, sendBeat: SendBeat) => ({
     checkGeneration(generation);
     checkValues(values);
     const path = `/v1/agents/${inPath(id)}/values`;
-    const answer = await via
-      .send<{ values: AgentValues }>('POST', path, { generation, values }, options, { cell: options.cell })
-      .catch((error: unknown) => {
-        // An agent that the node doesn't know is `unknown_agent`, so the route is missing.
-        throw failedWith(error, 'not_found') ? nodeTooOld('publish', error) : error;
-      });
+    const answer = await via.send<{ values: AgentValues }>('POST', path, { generation, values }, options, { cell: options.cell });
     return answer.values;
   },
   /**
    * Waits up to `waitMs` (an hour at most) for tasks, only of these types if any are given. Aborting the signal
    * withdraws the claim at the node; tasks assigned just before are still returned.
    */
-  claim: claimCall(via),
+  claim: async (id: string, generation: number, wanted: ClaimOptions, options: CallOptions = {}): Promise<readonly ClaimedTask[]> => {
+    const { max = 1, waitMs = 0, types = null, maxText = null } = wanted;
+    const limits = { signal: options.signal, cell: options.cell, timeoutMs: waitMs + (options.timeoutMs ?? via.timeoutMs) };
+    return tasksOf(await via.request<ClaimedRun<ClaimedTask>[]>('claim', [id, generation, max, waitMs, types, maxText, 'runs'], limits));
+  },
   /**
    * Calls `listener` when messages wait for the agent, until the returned function is called. The next heartbeat
    * fetches them.
@@ -129,14 +129,10 @@ async function leave(
   checkGeneration(generation);
   // Without a generation it is for all cells, which a node asks in turn.
   if (generation === undefined && (await via.cells.discover({ timeoutMs: options.timeoutMs ?? via.timeoutMs, signal: options.signal }))) {
-    const answer = await (op === 'DrainAgent'
-      ? via.send<{ index: number }>('POST', `/v1/agents/${agent}/drain`, { withinMs }, options)
-      : via.send<{ index: number }>('DELETE', `/v1/agents/${agent}`, undefined, options));
-    return { ...answer, ok: true, value: { kind: 'none' } };
+    return await (op === 'DrainAgent'
+      ? via.send<Left>('POST', `/v1/agents/${agent}/drain`, { withinMs }, options)
+      : via.send<Left>('DELETE', `/v1/agents/${agent}`, undefined, options));
   }
-  // In state version 1, the cluster can't tell one registration from the next.
-  const { index, value } = await (withinMs === undefined || op !== 'DrainAgent'
-    ? via.write({ op, agent, generation }, options, { op, agent })
-    : via.write({ op, agent, generation, withinMs }, options));
-  return { index, ok: true, value: ofKind(value, 'agent') };
+  const { index } = await via.write(op === 'DrainAgent' ? { op, agent, generation, withinMs } : { op, agent, generation }, options);
+  return { index };
 }

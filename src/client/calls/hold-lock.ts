@@ -1,6 +1,5 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { lockBounds } from '../../state/bounds.ts';
-import { nodeTooOld } from '../answers.ts';
 import { checkFields, checkLength, checkLockName } from '../arguments.ts';
 import type { Requester } from './requester.ts';
 import { checkLimits, limit } from '../timers.ts';
@@ -104,7 +103,7 @@ async function acquire(
     const ticket = new OwnTicket(via, request);
     wrapper?.onTicket(ticket.id);
     try {
-      await ticket.take(patienceMs, signal).catch(explainOldNode);
+      await ticket.take(patienceMs, signal);
       if (ticket.isWaiting) wrapper?.onWaiting();
       const turn = await ticket.awaitTurn(untilMs, signal);
       if (typeof turn === 'number') return { ticket, fence: turn };
@@ -119,14 +118,6 @@ async function acquire(
 
 async function giveBack(ticket: OwnTicket, patienceMs: number, wrapper: LockWrapper | undefined): Promise<void> {
   if (await ticket.giveBack(patienceMs)) wrapper?.onTicket(undefined);
-}
-
-/** A node of an earlier release can't read the command. */
-function explainOldNode(error: unknown): never {
-  const isUnknown = error instanceof QuorateError && error.failure.detail.startsWith('this release has no command');
-  if (isUnknown) throw nodeTooOld('a lock', error);
-  const hasNoHold = error instanceof QuorateError && /^TakeTicket has \d+ fields/.test(error.failure.detail);
-  throw hasNoHold ? nodeTooOld('--hold', error, '1.4.0') : error;
 }
 
 function requestOf(name: string, options: LockOptions, processName: string | undefined): TicketRequest {

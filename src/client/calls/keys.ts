@@ -1,7 +1,6 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { maxValueLength } from '../../state/bounds.ts';
 import type { LockGrant } from '../../state/locking.ts';
-import { failedWith, nodeTooOld } from '../answers.ts';
 import {
   checkChange,
   checkKeyName,
@@ -12,7 +11,6 @@ import {
   freshnessOf,
   checkedGrant,
 } from '../arguments.ts';
-import { type KeyListing, withFirstPage, withPutWith } from '../legacy.ts';
 import type { CallOptions, KeyChange, KeyRecord, ReadOptions, WriteOptions } from '../types.ts';
 import type { WholePrefix } from '../watch/prefix-feed.ts';
 import type { KeyUpdate } from '../watch/prefix-view.ts';
@@ -96,65 +94,59 @@ function keyWatch(via: Requester): KeyWatch {
   return watch;
 }
 
-export const keyCalls = (via: Requester) =>
-  withPutWith({
-    /** Writes a key. With `ifVersion`, only if that is still its version; 0 means only if the key doesn't exist. */
-    put: (key: string, value: string, options: PutOptions = {}): Promise<{ version: number }> =>
-      via.call(options, () => {
-        checkKeyName(key);
-        checkLength(`value of ${key}`, value, maxValueLength);
-        checkWrite(options, 'ttlMs');
-        const { ifVersion, ttlMs } = options;
-        return {
-          command: { op: 'PutKey', key, value, ifVersion, ttlMs, ifHeld: checkedGrant(options) },
-          answer: ({ index }) => ({ version: index }),
-        };
-      }),
-    get: async (key: string, options: ReadOptions = {}): Promise<KeyRecord | undefined> => {
+export const keyCalls = (via: Requester) => ({
+  /** Writes a key. With `ifVersion`, only if that is still its version; 0 means only if the key doesn't exist. */
+  put: (key: string, value: string, options: PutOptions = {}): Promise<{ version: number }> =>
+    via.call(options, () => {
       checkKeyName(key);
-      const record = await via.request<Omit<KeyRecord, 'key'> | null>('get', [key, ...streamFreshnessOf(options)], options);
-      return record === null ? undefined : { key, ...record };
-    },
-    /** @throws QuorateError `not_found` if the key doesn't exist. */
-    delete: async (key: string, options: ConditionalOptions = {}): Promise<void> => {
-      checkKeyName(key);
-      checkWrite(options);
-      await via.write({ op: 'DeleteKey', key, ifVersion: options.ifVersion, ifHeld: checkedGrant(options) }, options);
-    },
-    /**
-     * Writes, deletes and checks up to 128 keys, all or none. If a version differs, fails with `version_mismatch`, and
-     * `failure.data` names the key and its version. Returns the version of all written keys.
-     */
-    txn: async (changes: readonly KeyChange[], options: FencedOptions = {}): Promise<{ version: number }> => {
-      checkTransaction(options);
-      for (const change of changes) checkChange(change);
-      const { index } = await via.write(
-        {
-          op: 'TransactKeys',
-          changes: changes.map(({ key, value, delete: isDelete = false, ifVersion }) => ({ key, value, delete: isDelete, ifVersion })),
-          ifHeld: checkedGrant(options),
-        },
-        options,
-      );
-      return { version: index };
-    },
-    /** All keys that begin with `prefix`, in order, fetched page by page. */
-    list: (prefix = '', options: ReadOptions = {}): KeyListing =>
-      withFirstPage(via.list('/v1/kv', options, { prefix }), () => via.get('/v1/kv', options, { prefix })),
-    watch: keyWatch(via),
-    /**
-     * Gives a key with a time to live its full time again, without a write. @throws QuorateError `not_found` if it has
-     * expired, and `version_mismatch` if it has another version than `ifVersion`.
-     */
-    touch: async (key: string, options: TouchOptions = {}): Promise<Lifetime> => {
-      checkKeyName(key);
-      const { ifVersion } = options;
-      if (ifVersion === undefined) return await via.request('touch', [key], options);
-      checkVersion(ifVersion);
-      return await via.request<Lifetime>('touch', [key, ifVersion], options).catch((error: unknown) => {
-        // Key and version are valid, so the node doesn't know the condition.
-        if (key === '' || !failedWith(error, 'invalid_argument')) throw error;
-        throw nodeTooOld('ifVersion of a touch', error);
-      });
-    },
-  });
+      checkLength(`value of ${key}`, value, maxValueLength);
+      checkWrite(options, 'ttlMs');
+      const { ifVersion, ttlMs } = options;
+      return {
+        command: { op: 'PutKey', key, value, ifVersion, ttlMs, ifHeld: checkedGrant(options) },
+        answer: ({ index }) => ({ version: index }),
+      };
+    }),
+  get: async (key: string, options: ReadOptions = {}): Promise<KeyRecord | undefined> => {
+    checkKeyName(key);
+    const record = await via.request<Omit<KeyRecord, 'key'> | null>('get', [key, ...streamFreshnessOf(options)], options);
+    return record === null ? undefined : { key, ...record };
+  },
+  /** @throws QuorateError `not_found` if the key doesn't exist. */
+  delete: async (key: string, options: ConditionalOptions = {}): Promise<void> => {
+    checkKeyName(key);
+    checkWrite(options);
+    await via.write({ op: 'DeleteKey', key, ifVersion: options.ifVersion, ifHeld: checkedGrant(options) }, options);
+  },
+  /**
+   * Writes, deletes and checks up to 128 keys, all or none. If a version differs, fails with `version_mismatch`, and
+   * `failure.data` names the key and its version. Returns the version of all written keys.
+   */
+  txn: async (changes: readonly KeyChange[], options: FencedOptions = {}): Promise<{ version: number }> => {
+    checkTransaction(options);
+    for (const change of changes) checkChange(change);
+    const { index } = await via.write(
+      {
+        op: 'TransactKeys',
+        changes: changes.map(({ key, value, delete: isDelete = false, ifVersion }) => ({ key, value, delete: isDelete, ifVersion })),
+        ifHeld: checkedGrant(options),
+      },
+      options,
+    );
+    return { version: index };
+  },
+  /** All keys that begin with `prefix`, in order, fetched page by page. */
+  list: (prefix = '', options: ReadOptions = {}): AsyncGenerator<KeyRecord> => via.list('/v1/kv', options, { prefix }),
+  watch: keyWatch(via),
+  /**
+   * Gives a key with a time to live its full time again, without a write. @throws QuorateError `not_found` if it has
+   * expired, and `version_mismatch` if it has another version than `ifVersion`.
+   */
+  touch: async (key: string, options: TouchOptions = {}): Promise<Lifetime> => {
+    checkKeyName(key);
+    const { ifVersion } = options;
+    if (ifVersion === undefined) return await via.request('touch', [key], options);
+    checkVersion(ifVersion);
+    return await via.request('touch', [key, ifVersion], options);
+  },
+});

@@ -1,4 +1,4 @@
-import { failedWith, nodeTooOld, orNone } from '../answers.ts';
+import { failure, QuorateError } from '../../core/errors.ts';
 import { checkLockName } from '../arguments.ts';
 import { type HeldLock, holdLock, type LockOptions, type LockWrapper } from './hold-lock.ts';
 import type { ReadOptions, WriteOptions } from '../types.ts';
@@ -48,31 +48,26 @@ function pathOf(name: string): string {
   return `/v1/locks/${encodeURIComponent(name)}`;
 }
 
-/** A free lock has a record too, so a node that finds none doesn't know the route. */
-function known(record: LockRecord | undefined): LockRecord {
-  if (record === undefined) throw nodeTooOld('a lock', undefined);
-  return record;
-}
-
 export const lockCalls = (via: Requester) => ({
   /** The holders and waiters of a lock. A free lock has none. */
-  get: async (name: string, options: ReadOptions = {}): Promise<LockRecord> =>
-    known(await via.get<LockRecord>(pathOf(name), options).catch(orNone)),
+  get: async (name: string, options: ReadOptions = {}): Promise<LockRecord> => await via.get(pathOf(name), options),
   /** All locks that are held and begin with `prefix`, in order, fetched page by page. */
   list: (prefix = '', options: ReadOptions = {}): AsyncGenerator<LockRecord> => via.list('/v1/locks', options, { prefix }),
   /** Yields the lock now and after every change. Changes in quick succession may arrive as one. */
   async *watch(name: string, options: WatchOptions = {}): AsyncGenerator<LockRecord> {
     const path = pathOf(name);
-    for await (const record of watchKey<LockRecord>(via, name, () => path, options)) yield known(record);
+    for await (const record of watchKey<LockRecord>(via, name, () => path, options)) {
+      // A free lock has a record too.
+      if (record === undefined) throw new QuorateError(failure('not_found', `the endpoint doesn't serve ${path}`));
+      yield record;
+    }
   },
   /**
    * Ends the present holders, and refuses their fences. The lock passes on when they have stopped, or after `graceMs`
    * even if they still work. It needs the scope `admin`.
    */
   break: async (name: string, options: WriteOptions = {}): Promise<BrokenLockRecord> =>
-    await via.send<BrokenLockRecord>('POST', `${pathOf(name)}/break`, undefined, options).catch((error: unknown) => {
-      throw failedWith(error, 'not_found') ? nodeTooOld('breaking a lock', error, '1.4.0') : error;
-    }),
+    await via.send('POST', `${pathOf(name)}/break`, undefined, options),
 });
 
 /** The calls of `quorate lock` and its watchdog. */

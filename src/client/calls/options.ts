@@ -78,7 +78,6 @@ export const knownOptions = {
   },
   kv: {
     put: 'unchecked',
-    putWith: 'unchecked',
     get: [1, read],
     delete: 'unchecked',
     txn: 'unchecked',

@@ -199,7 +199,7 @@ export class OwnTicket {
     this.#throwIfStopped(signal);
   }
 
-  /** Asks the node to answer when the ticket has ended. A node before 1.4.0 can't; then a renewal tells. */
+  /** Asks the node to answer when the ticket has ended. If it refuses, the next renewal tells. */
   async #listenForLoss(): Promise<void> {
     const { signal } = this.#ended;
     while (!signal.aborted && !this.#via.closed.aborted) {

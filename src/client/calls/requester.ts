@@ -3,8 +3,6 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import type { SingleCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
-import { isOfEarlierRelease } from '../answers.ts';
-import { withUpgradeHint } from '../link/old-node.ts';
 import { freshnessOf, headerKey } from '../arguments.ts';
 import type { ClientCells } from '../link/cells.ts';
 import type { HttpQuery, Method } from '../link/http-options.ts';
@@ -31,8 +29,6 @@ type Accepted = CommandResult & { readonly ok: true };
 export interface WritePlan<T> {
   /** A function if it depends on the cells. */
   readonly command: SingleCommand | (() => SingleCommand);
-  /** Sent in its place if the cluster doesn't know all its fields yet. */
-  readonly earlier?: SingleCommand | undefined;
   readonly answer: (result: Accepted) => T;
 }
 
@@ -54,27 +50,23 @@ export class Requester {
     this.closed = closed;
   }
 
-  write(command: SingleCommand, options: WriteOptions, earlier?: SingleCommand): Promise<Accepted> {
-    return this.call(options, () => ({ command, earlier, answer: (result) => result }));
+  write(command: SingleCommand, options: WriteOptions): Promise<Accepted> {
+    return this.call(options, () => ({ command, answer: (result) => result }));
   }
 
   /** A write with its checks and its answer in one promise, which rejects if `plan` or its `answer` throws. */
   call<T>(options: WriteOptions, plan: () => WritePlan<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const { command, earlier, answer } = plan();
+      const { command, answer } = plan();
       const { idempotencyKey, cell, signal, timeoutMs = this.timeoutMs } = options;
       // Untyped programs pass null for no key.
       this.cells.write(command, idempotencyKey ?? undefined, { signal, timeoutMs, cell }, (result) => {
+        if (!result.ok) return reject(new QuorateError(result.failure));
         try {
-          if (result.ok) return resolve(answer(result));
+          return resolve(answer(result));
         } catch (error) {
           return reject(error);
         }
-        const error = new QuorateError(withUpgradeHint(result.failure));
-        // The log has rejected it for another reason.
-        const isKnown = 'index' in result && error.code === 'invalid_argument';
-        if (earlier === undefined || isKnown || !isOfEarlierRelease(error)) return reject(error);
-        return resolve(this.call(options, () => ({ command: earlier, answer })));
       });
     });
   }

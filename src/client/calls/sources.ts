@@ -1,5 +1,4 @@
 import type { TaskSource } from '../../core/source.ts';
-import { failedWith } from '../answers.ts';
 import type { WriteOptions } from '../types.ts';
 import type { Requester } from './requester.ts';
 
@@ -9,15 +8,10 @@ interface SourceBinding {
   readonly race?: string;
 }
 
-/** Each call waits out an outage. It returns undefined if the cluster has a state version without sources. */
+/** Each call waits out an outage. */
 export function sourceCalls(via: Requester) {
-  const post = <Answer>(id: string, path: string, body: object, options: WriteOptions): Promise<Answer | undefined> =>
-    via.patiently(options.signal, () =>
-      via.send<Answer>('POST', `/v1/tasks/${encodeURIComponent(id)}/${path}`, body, options).catch((error: unknown) => {
-        if (failedWith(error, 'not_found', 'upgrade_unfinished')) return undefined;
-        throw error;
-      }),
-    );
+  const post = <Answer>(id: string, path: string, body: object, options: WriteOptions): Promise<Answer> =>
+    via.patiently(options.signal, () => via.send<Answer>('POST', `/v1/tasks/${encodeURIComponent(id)}/${path}`, body, options));
   return {
     bind: (id: string, body: { readonly fence: number; readonly offer: TaskSource }, options: WriteOptions) =>
       post<SourceBinding>(id, 'source', body, options),

@@ -3,7 +3,7 @@ import { childIdOf, stepKeyOf, type StepKind, stepLimits } from '../../core/step
 import type { CommandOf } from '../../state/commands.ts';
 import type { MoveAfterSave } from '../../state/results.ts';
 import type { Submission } from '../../state/work-fields.ts';
-import { failedWith, ofKind, reasonIn } from '../answers.ts';
+import { ofKind, reasonIn } from '../answers.ts';
 import { inPath, sha256Of, submission, taskNamed } from '../arguments.ts';
 import type { ClaimedTask, TaskSubmission, Usage } from '../types.ts';
 import { patientReadMs, type Requester } from './requester.ts';
@@ -74,11 +74,8 @@ type Input = { readonly result?: unknown; readonly error?: string | undefined };
 const inputsAtOnce = 8;
 
 function readInput(via: Requester, { taskId, fence }: Held, id: string, signal: AbortSignal): Promise<Input> {
-  const get = (path: string, query = {}) => via.patiently(signal, () => via.get<Input>(path, { signal, timeoutMs: patientReadMs }, query));
-  // A node before 1.2.0 lacks the first route. The second needs the scope `read`.
-  return get(`/v1/tasks/${inPath(taskId)}/inputs/${inPath(id)}`, { fence }).catch((error: unknown) =>
-    failedWith(error, 'not_found') ? get(`/v1/tasks/${inPath(id)}`) : Promise.reject(error),
-  );
+  const path = `/v1/tasks/${inPath(taskId)}/inputs/${inPath(id)}`;
+  return via.patiently(signal, () => via.get(path, { signal, timeoutMs: patientReadMs }, { fence }));
 }
 
 /** The join with the outcomes that did not fit into the node's reply. @throws Error if one can't be read. */

@@ -9,9 +9,8 @@ import { maxErrorLength, maxOutputBytes, maxProgressNoteLength, maxResultLength,
 import type { SingleCommand } from '../../state/commands.ts';
 import { keyConflict } from '../../state/submission.ts';
 import { isTerminal } from '../../tasks/task.ts';
-import { failedWith, isOfEarlierRelease, ofKind } from '../answers.ts';
+import { failedWith, ofKind } from '../answers.ts';
 import { checkLength, checkPurge, checkUsage, copied, inPath, jsonOf, submission, taskNamed } from '../arguments.ts';
-import type { LegacyAnswer } from '../legacy.ts';
 import type {
   AttemptOptions,
   ClaimedTask,
@@ -38,7 +37,6 @@ import type { TaskSteps } from './steps.ts';
 
 type OutputOptions = AttemptOptions & { readonly after?: TaskOutput | undefined; readonly attemptFence?: number | undefined };
 
-type Changed = TaskAnswer & LegacyAnswer;
 type GateOptions = WriteOptions & { readonly by?: string | undefined; readonly reason?: string | undefined };
 
 export function taskCalls(via: Requester) {
@@ -74,9 +72,10 @@ export function taskCalls(via: Requester) {
     ...fileCalls(via),
     /** All tasks, in order of submission, fetched page by page. */
     list: (query: TaskQuery = {}, options: ReadOptions = {}): AsyncGenerator<TaskRecord> => via.list('/v1/tasks', options, { ...query }),
-    cancel: (id: string, options: WriteOptions = {}): Promise<Changed> => change(via, id, (task) => ({ op: 'CancelTask', task }), options),
+    cancel: (id: string, options: WriteOptions = {}): Promise<TaskAnswer> =>
+      change(via, id, (task) => ({ op: 'CancelTask', task }), options),
     /** Requeues a dead, expired or cancelled task. It keeps its saved steps, or with `from` those before that one. */
-    retry: (id: string, options: WriteOptions & { readonly from?: string | undefined } = {}): Promise<Changed> =>
+    retry: (id: string, options: WriteOptions & { readonly from?: string | undefined } = {}): Promise<TaskAnswer> =>
       options.from === baseStep
         ? retryFromBase(via, id, options)
         : change(via, id, (task) => ({ op: 'RetryTask', task, from: options.from }), options),
@@ -96,46 +95,53 @@ export function taskCalls(via: Requester) {
       checkPurge(options);
       return await via.send('DELETE', '/v1/tasks', undefined, options, { state: 'dead', queue: options.queue, type: options.type });
     },
-
-    /** Approves a task that waits for a person. `by` and `reason` go into its history. */
-    approve: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'approval', true, options),
-    /** Refuses the approval, which cancels the task. */
-    reject: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'approval', false, options),
-    /** Ends a race without agreement with the answer of one runner. The task's `answers` name the runners. */
-    pick: (id: string, runner: string, { by, ...options }: Omit<GateOptions, 'reason'> = {}): Promise<TaskAnswer> =>
-      via.send('POST', `/v1/tasks/${inPath(id)}/pick`, { runner, by }, options),
-    /** Lets a task go on without its failed predecessors, or without all if none has failed. */
-    unblock: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'after', true, options),
-
+    ...decisionCalls(via),
     ...holderCalls(via),
   };
   return tasks;
 }
 
+/** For people who decide whether a task goes on. */
+const decisionCalls = (via: Requester) => ({
+  /** Approves a task that waits for a person. `by` and `reason` go into its history. */
+  approve: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'approval', true, options),
+  /** Refuses the approval, which cancels the task. */
+  reject: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'approval', false, options),
+  /** Ends a race without agreement with the answer of one runner. The task's `answers` name the runners. */
+  pick: (id: string, runner: string, { by, ...options }: Omit<GateOptions, 'reason'> = {}): Promise<TaskAnswer> =>
+    via.send('POST', `/v1/tasks/${inPath(id)}/pick`, { runner, by }, options),
+  /** Lets a task go on without its failed predecessors, or without all if none has failed. */
+  unblock: (id: string, options: GateOptions = {}): Promise<TaskAnswer> => answerGate(via, id, 'after', true, options),
+});
+
 /** For agents that hold a task. `Worker` does all of this. */
 const holderCalls = (via: Requester) => ({
-  complete: (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<Changed> => {
-    const complete = (model?: string) =>
-      change(
-        via,
-        id,
-        (task) => ({ op: 'CompleteTask', task, fence, result: resultText(id, result, options), ...(model && { model }) }),
-        options,
-      );
-    if (options.model === undefined) return complete();
-    return complete(options.model).catch((refusal: unknown) => (isOfEarlierRelease(refusal) ? complete() : Promise.reject(refusal)));
-  },
-  /** `error` is truncated to 4096 characters. */
-  fail: async (id: string, fence: number, error: string, retryable: boolean, options: FailOptions = {}): Promise<Changed> => {
-    const fail = (stack?: string) =>
-      change(via, id, (task) => ({ op: 'FailTask', task, fence, error: error.slice(0, maxErrorLength), retryable, stack }), options);
-    if (options.stack === undefined) return await fail();
-    return await fail(options.stack.slice(0, maxStackLength)).catch((refusal: unknown) =>
-      isOfEarlierRelease(refusal) ? fail() : Promise.reject(refusal),
+  complete: (id: string, fence: number, result: unknown, options: ReportOptions = {}): Promise<TaskAnswer> => {
+    const { model } = options;
+    return change(
+      via,
+      id,
+      (task) => ({ op: 'CompleteTask', task, fence, result: resultText(id, result, options), ...(model && { model }) }),
+      options,
     );
   },
+  /** `error` is truncated to 4096 characters. */
+  fail: (id: string, fence: number, error: string, retryable: boolean, options: FailOptions = {}): Promise<TaskAnswer> =>
+    change(
+      via,
+      id,
+      (task) => ({
+        op: 'FailTask',
+        task,
+        fence,
+        error: error.slice(0, maxErrorLength),
+        retryable,
+        stack: options.stack?.slice(0, maxStackLength),
+      }),
+      options,
+    ),
   /** Returns the task to the queue without counting the attempt; only the first few returns are free. */
-  release: (id: string, fence: number, { to, rest, ...options }: ReleaseOptions = {}): Promise<Changed> =>
+  release: (id: string, fence: number, { to, rest, ...options }: ReleaseOptions = {}): Promise<TaskAnswer> =>
     change(via, id, (task) => ({ op: 'ReleaseTask', task, fence, to, rest: copied(rest) }), options),
   /**
    * Says that these tasks have arrived, so that they stay with the agent if its connection breaks. Renews their
@@ -146,12 +152,8 @@ const holderCalls = (via: Requester) => ({
     await via.write({ op: 'ReceiveTasks', tasks: received }, options);
   },
   /** Renews the lease. */
-  heartbeat: async (id: string, fence: number, progress?: number, options: TaskBeatOptions = {}): Promise<TaskHeartbeatAnswer> => {
-    const renew = (...later: unknown[]) => via.request<TaskHeartbeatAnswer>('tbeat', [id, fence, progress ?? null, ...later], options);
-    const later = laterBeatFields(options);
-    if (later.length === 0) return renew();
-    return renew(...later).catch((error: unknown) => (failedWith(error, 'upgrade_unfinished') ? renew() : Promise.reject(error)));
-  },
+  heartbeat: async (id: string, fence: number, progress?: number, options: TaskBeatOptions = {}): Promise<TaskHeartbeatAnswer> =>
+    await via.request('tbeat', [id, fence, progress ?? null, ...optionalBeatFields(options)], options),
 });
 
 function submitting(via: Requester, task: TaskSubmission, { idempotencyKey }: WriteOptions): WritePlan<SubmittedTask> {
@@ -160,7 +162,6 @@ function submitting(via: Requester, task: TaskSubmission, { idempotencyKey }: Wr
   const command = submission(task, id);
   return {
     command: given === undefined ? () => via.cells.placed(command, id, idempotencyKey) : command,
-    earlier: command.own && merged(command, { own: undefined }),
     answer({ index, value }) {
       const { task: answered, state, created } = ofKind(value, 'task');
       const conflict = keyConflict(given, answered);
@@ -175,33 +176,22 @@ async function submitWhenRoom(via: Requester, task: TaskSubmission, options: Wri
   return await untilRoom(() => via.call(options, () => plan), via, options.timeoutMs ?? via.timeoutMs, options.signal);
 }
 
-function change(via: Requester, id: string, commandOf: (task: TaskId) => SingleCommand, options: ReleaseOptions): Promise<Changed> {
-  return via.call(options, () => {
-    const command = commandOf(taskNamed(id));
-    const later = withLaterFields(command, options);
-    return {
-      command: later ?? command,
-      // The last resort drops the usage. A report with a model first tries without that.
-      earlier: 'model' in command ? undefined : later && command,
-      answer: (result) => {
-        const value = ofKind(result.value, 'task');
-        return { id, state: value.state, index: result.index, ok: true, value };
-      },
-    };
-  });
+function change(via: Requester, id: string, commandOf: (task: TaskId) => SingleCommand, options: ReleaseOptions): Promise<TaskAnswer> {
+  return via.call(options, () => ({
+    command: withReportOptions(commandOf(taskNamed(id)), options),
+    answer: ({ index, value }) => ({ id, state: ofKind(value, 'task').state, index }),
+  }));
 }
 
 /** Goes over HTTP, where the node also gives a change a new base. */
-async function retryFromBase(via: Requester, id: string, options: WriteOptions): Promise<Changed> {
-  const task = taskNamed(id);
-  const answer = await via.send<TaskAnswer>('POST', `/v1/tasks/${inPath(id)}/retry`, { from: baseStep }, options);
-  return { ...answer, ok: true, value: { kind: 'task', task, state: answer.state, created: false } };
+async function retryFromBase(via: Requester, id: string, options: WriteOptions): Promise<TaskAnswer> {
+  return await via.send('POST', `/v1/tasks/${inPath(taskNamed(id))}/retry`, { from: baseStep }, options);
 }
 
-/** A report with the fields that release 0.1.0 doesn't know, if it has any. */
-function withLaterFields(command: SingleCommand, { usage, begun }: ReleaseOptions): SingleCommand | undefined {
+/** Adds `usage` and `begun` to the report of an attempt. @throws QuorateError if the usage is not valid. */
+function withReportOptions(command: SingleCommand, { usage, begun }: ReleaseOptions): SingleCommand {
   const isReport = command.op === 'CompleteTask' || command.op === 'FailTask' || command.op === 'ReleaseTask';
-  if (!isReport || (usage === undefined && begun !== false)) return undefined;
+  if (!isReport || (usage === undefined && begun !== false)) return command;
   if (usage !== undefined) checkUsage(usage);
   return merged(command, { usage: copied(usage), begun: begun === false ? begun : undefined });
 }
@@ -246,7 +236,7 @@ async function awaitEnd(via: Requester, id: string, signal: AbortSignal | undefi
   }
 }
 
-/** Waits on the stream. One long poll stands in if the node is older than 1.2.0, has no room, or opens no stream. */
+/** Waits on the stream. One long poll stands in if the node has no room, or opens no stream. */
 async function askForEnd(via: Requester, id: string, signal: AbortSignal | undefined): Promise<TaskRecord> {
   const path = `/v1/tasks/${inPath(id)}`;
   try {
@@ -258,7 +248,7 @@ async function askForEnd(via: Requester, id: string, signal: AbortSignal | undef
 }
 
 /** The optional fields at the end of a `tbeat`. @throws QuorateError if one is not valid. */
-function laterBeatFields({ usage, note, output }: TaskBeatOptions): readonly unknown[] {
+function optionalBeatFields({ usage, note, output }: TaskBeatOptions): readonly unknown[] {
   if (usage !== undefined) checkUsage(usage);
   if (note !== undefined) checkLength('note', note, maxProgressNoteLength);
   if (output !== undefined) checkLength('output', output.text, maxOutputBytes);

@@ -5,7 +5,7 @@ import { isReachableKey } from '../../state/bounds.ts';
 import { orNone } from '../answers.ts';
 import { checkKeyName } from '../arguments.ts';
 import { checkLimits } from '../timers.ts';
-import type { CellReader } from '../watch/cell-reader.ts';
+import { type CellReader, watchPath } from '../watch/cell-reader.ts';
 import { type Poll, pollFeed, type Polling } from '../watch/polls.ts';
 import { markFeed, type WatchedPrefix, wholeFeed, type WholePrefix } from '../watch/prefix-feed.ts';
 import type { KeyUpdate } from '../watch/prefix-view.ts';
@@ -88,11 +88,12 @@ async function readersOf(via: Requester, signal: AbortSignal): Promise<CellReade
     return {
       ...pollingOf(via, signal),
       cell,
-      get: (path, query, waitMs) =>
-        http
-          .request('GET', path, { ...limits, query: { ...query, ...own }, waitMs: waitMs && Math.min(waitMs, waitMsAt(http)) })
-          .catch(orNone),
-      keyEvents: (from) => http.provenEvents({ kinds: 'key', from, ...own }, signal, { atFirst: Infinity }),
+      read: (query, waitMs) =>
+        http.request('GET', watchPath, {
+          ...limits,
+          query: { ...query, ...own },
+          waitMs: waitMs && Math.min(waitMs, waitMsAt(http)),
+        }),
     };
   });
 }

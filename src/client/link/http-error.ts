@@ -1,5 +1,4 @@
 import { type Failure, failure, failureCode, QuorateError } from '../../core/errors.ts';
-import { withUpgradeHint } from './old-node.ts';
 
 /** How a request has lost its node: a proxy says that it has none, or the connection has broken. */
 export type NodeLoss = 'gateway' | 'connection';
@@ -50,5 +49,5 @@ export function httpErrorOf(endpoint: string, status: number, problem: unknown, 
     return new HttpError(failure(isRead ? 'unavailable' : 'outcome_unknown', said), 0, { loss });
   }
   const said = [detail, title].find((each) => typeof each === 'string') ?? `the node answered with status ${status}`;
-  return new HttpError(withUpgradeHint(failure(failureCode(code), said, data)), status, { sentCode: code });
+  return new HttpError(failure(failureCode(code), said, data), status, { sentCode: code });
 }

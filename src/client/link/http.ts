@@ -1,6 +1,5 @@
 import { anySignal } from '../../core/any-signal.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { proofEveryMs, proofEvent } from '../../core/proofs.ts';
 import { afterLostAnswer } from '../../core/retry.ts';
 import { jsonOf } from '../arguments.ts';
 import { Lane } from '../lane.ts';
@@ -11,7 +10,6 @@ import { HttpError, type NodeLoss, worseOf } from './http-error.ts';
 import { HttpExchange, type LongRead } from './http-exchange.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
 import { proofSilenceMs, withoutLateProofs } from './late-proofs.ts';
-import { merged } from './merge.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Nodes, noNodeLeft } from './nodes.ts';
 
@@ -153,26 +151,8 @@ export class Http {
   }
 
   async #openProven(endpoint: string, read: LongRead): Promise<AsyncIterable<ServerEvent>> {
-    try {
-      const body = await this.#exchange.open(endpoint, { ...read, query: { ...read.query, proofs: 'true' }, silenceMs: proofSilenceMs });
-      return withoutLateProofs(parseEvents(body), this.#options.surroundings);
-    } catch (error) {
-      if (!(error instanceof HttpError) || error.code !== 'invalid_argument') throw error;
-    }
-    // A node before release 1.3.0 gives no proofs. Its readiness stands in: it has a leader, and is up to date.
-    const left = new AbortController();
-    const signal = read.signal === undefined ? left.signal : anySignal(read.signal, left.signal);
-    const events = parseEvents(await this.#exchange.open(endpoint, { ...read, signal }));
-    async function* untilEnd(): AsyncGenerator<ServerEvent> {
-      yield* events;
-      left.abort();
-    }
-    return merged([untilEnd(), this.#whileReady(endpoint, signal)], () => left.abort());
-  }
-
-  async *#whileReady(endpoint: string, signal: AbortSignal): AsyncGenerator<ServerEvent> {
-    for (; !signal.aborted; await pause(this.#options.surroundings, proofEveryMs, signal))
-      if ((await this.#look(endpoint, signal)) === 'ready') yield { id: '', event: proofEvent, data: {} };
+    const body = await this.#exchange.open(endpoint, { ...read, query: { ...read.query, proofs: 'true' }, silenceMs: proofSilenceMs });
+    return withoutLateProofs(parseEvents(body), this.#options.surroundings);
   }
 
   async *#follow(wanted: Pick<LongRead, 'path' | 'query' | 'signal'>, open: OpenEvents, tries: Tries): AsyncGenerator<ServerEvent> {

@@ -37,7 +37,6 @@ interface SessionPorts extends Pick<Surroundings, 'id' | 'now' | 'after'> {
   send(request: StreamRequest): void;
   /** Runs the job just before the requests of this turn leave, unless the connection is lost. */
   beforeSending(job: () => void): void;
-  takesBatches(): boolean;
   /** Callers have stopped waiting. Returns the failure for those whose writes were never sent. */
   onGivenUp(why: Failure): Failure;
   /** Repeats the request until it is answered, reconnecting as often as necessary. */
@@ -164,11 +163,11 @@ export class ClientSession {
     if (this.#unnumbered.length > 2 * this.#calls.count) this.#unnumbered = this.#unnumbered.filter(isUnanswered);
   }
 
-  /** Numbers the new calls and sends them. They wait for the session: by then the node has told its state version. */
+  /** Numbers the new calls and sends them. They wait for the session. */
   readonly #flush = (): void => {
     if (this.#state === 'open') {
       const calls = this.#unnumbered.splice(0).filter(isUnanswered);
-      if (calls.length > 1 && this.#ports.takesBatches()) for (const group of joinedCalls(calls)) this.#add(group);
+      if (calls.length > 1) for (const group of joinedCalls(calls)) this.#add(group);
       else for (const call of calls) this.#add([call]);
     }
     this.#pump();

@@ -1,5 +1,4 @@
 import { failure, type Failure, QuorateError } from '../../core/errors.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { SingleCommand } from '../../state/commands.ts';
 import { encodeStreamRequest, type StreamReply, type StreamRequest } from '../../wire/stream.ts';
@@ -82,11 +81,7 @@ export class ClientStream {
   #usedFor: 'results' | 'anything' = 'results';
   /** `blocked`: all nodes were tried, and no stream has ever opened, as behind some proxies. Results then use HTTP. */
   #path: 'untried' | 'blocked' | 'proven' = 'untried';
-  /** As the node's greeting has it. Releases up to 1.0.0 tell none. */
-  #stateVersion: number | undefined;
-  /** As the node's greeting has it. */
-  #tellsMembers = false;
-  /** As the node's greeting has it. Releases up to 1.4.0 tell none. */
+  /** As the node's greeting has it. A node of 1.4.0 tells none. */
   #clusterId: string | undefined;
 
   constructor(nodes: Nodes, surroundings: Surroundings, token?: string, hooks: CellHooks = {}) {
@@ -113,7 +108,6 @@ export class ClientStream {
       nextRequestId: () => this.#nextId++,
       send: (request) => this.#send(request),
       beforeSending: (job) => this.#dialer.beforeSending(job),
-      takesBatches: () => this.#stateVersion !== undefined && this.#stateVersion >= versionWith.batches,
       onGivenUp: (why) => {
         this.#dialer.doubt();
         return why.code === 'timeout' ? this.#dialer.explain(why) : unsent;
@@ -146,9 +140,9 @@ export class ClientStream {
     return this.#dialer.herd.isMember;
   }
 
-  /** True while its node greets it again after each change of the members. Releases up to 1.3.0 don't. */
+  /** True while it has a node, which greets it again after each change of the members. */
   get hearsOfMembers(): boolean {
-    return this.#tellsMembers && this.#dialer.isOpen;
+    return this.#dialer.isOpen;
   }
 
   /** True from the loss of a node until one answers again. */
@@ -376,8 +370,6 @@ export class ClientStream {
     if (name === 'events' && Array.isArray(value)) this.#subscriptions.get(Number(more))?.onEvents(value);
     if (name === 'beat') for (const listener of this.onCall) listener(value, more);
     if (name !== 'hello' || typeof value !== 'object' || value === null || !('leader' in value)) return;
-    this.#stateVersion = 'stateVersion' in value ? Number(value.stateVersion) : undefined;
-    this.#tellsMembers = 'tellsMembers' in value;
     this.#clusterId = 'clusterId' in value ? String(value.clusterId) : undefined;
     for (const subscription of this.#subscriptions.values()) this.#checkCluster(subscription);
     this.#dialer.herd.onGreeting('crowded' in value && value.crowded === true);

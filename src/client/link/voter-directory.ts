@@ -213,7 +213,7 @@ export class VoterDirectory {
   }
 
   /**
-   * A given endpoint counts with any answer: it may be a proxy, or a node of an earlier release. Once a node has signed
+   * A given endpoint counts with any answer: it may be a proxy. Once a node has signed
    * there, only a signed list counts, because the node may have left and another program may have its port.
    */
   async #ask(endpoint: string, signal: AbortSignal): Promise<{ endpoint: string; list: SignedVoters | undefined } | undefined> {

@@ -1,7 +1,6 @@
 import { merged } from '../link/merge.ts';
 import type { KeyRecord } from '../types.ts';
-import { answerOf, type CellReader, type WatchAnswer, watchPath } from './cell-reader.ts';
-import { olderNodePages } from './legacy.ts';
+import { answerOf, type CellReader, type WatchAnswer } from './cell-reader.ts';
 import { LongPolls } from './polls.ts';
 import { type KeyUpdate, type PrefixPage, PrefixView } from './prefix-view.ts';
 import { type Feed, Proof } from './staleness.ts';
@@ -10,7 +9,7 @@ export interface WatchedPrefix {
   readonly prefix: string;
   readonly readers: readonly CellReader[];
   /** The first answers of the readers, if the caller has asked for those. */
-  readonly first?: readonly (WatchAnswer | undefined)[];
+  readonly first?: readonly WatchAnswer[];
   /** Must make all requests of the readers end. */
   readonly end: () => void;
 }
@@ -26,17 +25,17 @@ export interface Mark {
 export type WholePrefix = ReadonlyMap<string, KeyRecord>;
 
 /** The marks of a prefix: the first of each cell, and then those with changes. */
-export const markFeed = (watched: WatchedPrefix, purpose: 'changes' | 'whole' = 'changes'): Feed<Mark> => ({
+export const markFeed = (watched: WatchedPrefix): Feed<Mark> => ({
   cells: watched.readers.map(({ cell }) => cell),
   items: merged(
-    watched.readers.map((reader, at) => marksOf(reader, watched.prefix, watched.first?.[at], purpose)),
+    watched.readers.map((reader, at) => marksOf(reader, watched.prefix, watched.first?.[at])),
     watched.end,
   ),
 });
 
 /** The entire prefix once each cell has had a mark, and again after each change. */
 export function wholeFeed(watched: WatchedPrefix): Feed<WholePrefix> {
-  const { cells, items } = markFeed(watched, 'whole');
+  const { cells, items } = markFeed(watched);
   return { cells, items: wholes(items, cells.length) };
 }
 
@@ -57,22 +56,10 @@ async function* wholes(marks: Feed<Mark>['items'], cells: number): AsyncGenerato
   }
 }
 
-async function* marksOf(
-  reader: CellReader,
-  prefix: string,
-  first: WatchAnswer | undefined,
-  purpose: 'changes' | 'whole',
-): AsyncGenerator<Mark | Proof> {
+async function* marksOf(reader: CellReader, prefix: string, first: WatchAnswer | undefined): AsyncGenerator<Mark | Proof> {
   const view = new PrefixView();
   let marks = 0;
-  async function* pages(): AsyncGenerator<PrefixPage | Proof> {
-    yield* servedPages(reader, prefix, first);
-    for (;;) {
-      yield* olderNodePages(reader, prefix, view, purpose);
-      yield* servedPages(reader, prefix, undefined);
-    }
-  }
-  for await (const page of pages()) {
+  for await (const page of pagesOf(reader, prefix, first)) {
     if (page instanceof Proof) {
       yield page;
       continue;
@@ -82,14 +69,13 @@ async function* marksOf(
   }
 }
 
-/** Ends at a node that doesn't know the route. Only a mark is a proof: before it, the watcher lacks changes. */
-async function* servedPages(reader: CellReader, prefix: string, first: WatchAnswer | undefined): AsyncGenerator<PrefixPage | Proof> {
+/** Only a mark is a proof: before it, the watcher lacks changes. */
+async function* pagesOf(reader: CellReader, prefix: string, first: WatchAnswer | undefined): AsyncGenerator<PrefixPage | Proof> {
   const polls = new LongPolls(reader, reader.cell);
   if (first !== undefined) yield first;
   for (let cursor = first?.cursor; ;) {
     const query = { prefix, cursor };
-    const { answer, proof } = await polls.next((waitMs) => answerOf<WatchAnswer>(reader, watchPath, query, waitMs));
-    if (answer === undefined) return;
+    const { answer, proof } = await polls.next((waitMs) => answerOf(reader, query, waitMs));
     cursor = answer.cursor;
     yield answer;
     if (answer.mark !== undefined) yield proof;

@@ -28,11 +28,6 @@ export class PrefixView {
   /** A listing has all keys, so the others were deleted. */
   #pendingIs: 'changes' | 'listing' = 'changes';
 
-  /** 0 if the key didn't exist at the last mark. */
-  versionOf(key: string): number {
-    return this.#known.get(key)?.version ?? 0;
-  }
-
   /** If the page has a mark, returns what has changed since the last one, in the order of the versions. */
   take({ reset, changes, mark }: PrefixPage): KeyUpdate[] | undefined {
     if (reset) {

@@ -5,7 +5,6 @@ import { maxModelLength } from '../../state/bounds.ts';
 import { isOmitted } from '../../tasks/handed-texts.ts';
 import { handlerOptions, pickOptions } from '../../tasks/task-options.ts';
 import { defaultQueue } from '../../tasks/task.ts';
-import { failedWith } from '../answers.ts';
 import { flawOfOptions, type Names } from '../known-options.ts';
 import type { LoadedSteps } from '../calls/steps.ts';
 import type { QuorateClient } from '../client.ts';
@@ -281,15 +280,11 @@ function workerTask({ task, news }: Attempt): WorkerTask {
   };
 }
 
-/** The task with the results that did not fit into its claim, as far as the client may read them. */
+/** The task with the results that did not fit into its claim. */
 async function withOmittedResults(attempt: Attempt, { steps }: QuorateClient, signal: AbortSignal): Promise<WorkerTask> {
   const task = workerTask(attempt);
   const after = [...task.after];
-  try {
-    for (const [at, { id, state, omitted }] of after.entries())
-      if (omitted) after[at] = { id, state, result: (await steps.input(attempt.task, id, signal)).result };
-  } catch (error) {
-    if (!failedWith(error, 'forbidden')) throw error;
-  }
+  for (const [at, { id, state, omitted }] of after.entries())
+    if (omitted) after[at] = { id, state, result: (await steps.input(attempt.task, id, signal)).result };
   return { ...task, after };
 }

@@ -6,7 +6,7 @@ import type { StepContext } from './step-context.ts';
 
 export interface WorkerTask extends Pick<TaskSubmission, HandlerOption> {
   readonly id: string;
-  /** Tells it from an earlier task with the same id. Undefined before state version 6. */
+  /** Tells it from an earlier task with the same id. */
   readonly createdIndex?: number | undefined;
   readonly type: string;
   readonly payload: unknown;
@@ -20,8 +20,8 @@ export interface WorkerTask extends Pick<TaskSubmission, HandlerOption> {
   readonly traceparent: string | undefined;
   readonly baggage: string | undefined;
   /**
-   * Its predecessors, with their results. Beyond 64 KiB in all, the worker reads them one by one. They are
-   * `omitted` only if its token lacks the scope `read` and the node is older than 1.2.0.
+   * Its predecessors, with their results. Beyond 64 KiB in all, the worker reads them one by one. So none is
+   * `omitted` in a handler.
    */
   readonly after: readonly { readonly id: string; readonly state: TaskState; readonly result: unknown; readonly omitted?: true }[];
   /**

@@ -6,7 +6,7 @@ import { isTemporary } from '../../core/retry.ts';
 import { repositoryAmong } from '../../core/source.ts';
 import { stepsCapability } from '../../core/steps.ts';
 import { maxAhead, maxTags } from '../../state/bounds.ts';
-import { failedWith, isOfEarlierRelease } from '../answers.ts';
+import { failedWith } from '../answers.ts';
 import { isJudge } from '../arguments.ts';
 import type { QuorateClient } from '../client.ts';
 import { lacksSessionRoom } from '../link/session.ts';
@@ -54,10 +54,6 @@ const drainMs = 1000;
 const deregisterMs = 10_000;
 /** How often a worker tries to get a session, and the pause between two tries. */
 const [maxSessionTries, sessionPauseMs] = [30, 2000];
-const noPatience = failure(
-  'upgrade_unfinished',
-  'the worker runs without patience, which needs state version 7; restart it after the upgrade of the cluster',
-);
 
 /**
  * The only owner of a worker's agent in one cell: it registers, obeys the answers to heartbeats, registers again if the
@@ -71,7 +67,6 @@ export class Registration {
   #standing: Standing = 'unregistered';
   #duty: Duty = { is: 'working' };
   #generation = 0;
-  #holdMs: number | undefined;
   #cell: number | undefined;
   #stopListening = (): void => {};
 
@@ -106,7 +101,7 @@ export class Registration {
 
   /** Undefined unless the cell has registered the agent as patient. */
   get holdMs(): number | undefined {
-    return this.#holdMs;
+    return this.#parts.holdMs;
   }
 
   get mayClaim(): boolean {
@@ -203,33 +198,19 @@ export class Registration {
 
   /** Returns the interval of heartbeats. */
   async #register(signal: AbortSignal): Promise<number> {
-    const { client, agent, holdMs: wanted, onError, onRegistered } = this.#parts;
+    const { client, agent, holdMs, onRegistered } = this.#parts;
     const before = this.#standing;
     // With `resumes`, a process that was frozen yields to one that was started in its place.
     const resumes = before === 'registered' ? this.#generation : undefined;
-    const register = async ({ holdMs, ...fields }: Partial<AgentRegistration>) => ({
-      ...(await client.agents.register(
-        { ...withBuiltIn(agent, this.#parts.hearsBroadcasts), ...fields, holdMs },
-        { signal, cell: this.#cell },
-      )),
-      holdMs,
-    });
-    const orElse = (fields: Partial<AgentRegistration>) => (refusal: unknown) =>
-      isOfEarlierRelease(refusal) ? register(fields) : Promise.reject(refusal);
+    const fields = { ...withBuiltIn(agent, this.#parts.hearsBroadcasts), ahead: maxAhead, resumes, holdMs };
     this.#standing = 'registering';
     try {
-      // A cluster whose upgrade is unfinished doesn't know all fields.
-      const { generation, heartbeatMs, holdMs } = await register({ ahead: maxAhead, resumes, holdMs: wanted })
-        .catch(wanted === undefined ? undefined : orElse({ ahead: maxAhead, resumes }))
-        .catch(orElse({ ahead: maxAhead }))
-        .catch(orElse({ ahead: undefined }));
+      const { generation, heartbeatMs } = await client.agents.register(fields, { signal, cell: this.#cell });
       this.#standing = 'registered';
       this.#generation = generation;
       this.#cell ??= client.home && (agent.group === undefined ? client.home.number : cellOf(agent.group, client.home.of));
-      this.#holdMs = holdMs;
       this.#heartbeats.onRegistered();
       onRegistered({ generation, cell: this.#cell, holdMs });
-      if (holdMs !== wanted) onError(new QuorateError(noPatience));
       return heartbeatMs;
     } catch (error) {
       this.#standing = error instanceof QuorateError && error.isDefinite && before !== 'registering' ? before : 'unsure';

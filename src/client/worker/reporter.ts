@@ -1,7 +1,7 @@
 import { type Backoff, retryPauseMs } from '../../core/backoff.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { asUnknown, isTemporary } from '../../core/retry.ts';
-import { failedWith, isOfEarlierRelease, reasonIn } from '../answers.ts';
+import { failedWith, reasonIn } from '../answers.ts';
 import type { QuorateClient } from '../client.ts';
 import { afterSending, pause } from '../timers.ts';
 import { type Attempt, type AttemptReport, isOutcome } from './attempt.ts';
@@ -306,8 +306,7 @@ export class Reporter {
 
 /** The failure to report in place of an outcome that would be rejected every time. */
 function substituteFor(report: AttemptReport, error: unknown): AttemptReport | undefined {
-  if (report.is === 'unavailable' && isOfEarlierRelease(error)) return { is: 'failure', error: report.error, isRetryable: true };
-  if (report.is === 'wait' && failedWith(error, 'too_large', 'invalid_argument', 'step_conflict', 'upgrade_unfinished'))
+  if (report.is === 'wait' && failedWith(error, 'too_large', 'invalid_argument', 'step_conflict'))
     return { is: 'failure', error: `step ${report.wait.name} can't be saved: ${reasonIn(error)}`, isRetryable: false };
   if (report.is === 'result' && (!(error instanceof QuorateError) || failedWith(error, 'too_large', 'invalid_argument')))
     return { is: 'failure', error: `the result was rejected: ${reasonIn(error)}`, isRetryable: false };

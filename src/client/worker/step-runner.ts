@@ -70,7 +70,6 @@ export class StepRunner {
   async save(value: unknown, stay: boolean): Promise<unknown> {
     const seq = ++this.#checkpoints;
     const write = async (): Promise<string> => {
-      this.#checkVersion();
       const text = fatalIfThrown('the checkpoint', () => jsonOf('value', value, stepLimits.valueLength));
       await this.#writer.write('the checkpoint', { op: 'SaveCheckpoint', value: text, seq, stay });
       return text;
@@ -172,18 +171,12 @@ export class StepRunner {
 
   /** Uses up the name, and returns its saved step. @throws FatalTaskError if the handler misuses it. */
   #take(name: string, kind: StepKind): Placed | undefined {
-    this.#checkVersion();
     if (!isStepName(name)) throw new FatalTaskError(`the name of a step must be ${stepNameRule}: ${JSON.stringify(name)}`);
     if (this.#names.has(name)) throw new FatalTaskError(`step ${name} occurs twice in one run; in a loop, add a number to its name`);
     this.#names.add(name);
     const saved = this.#saved.get(name);
     if (saved === undefined || saved.kind === kind) return saved;
     throw new FatalTaskError(`step ${name} was saved as a ${saved.kind}, and is now a ${kind}; give it a new name`);
-  }
-
-  #checkVersion(): void {
-    if (this.#parts.attempt.task.steps === undefined)
-      throw new Error('steps need state version 6: upgrade every node, then run quorate upgrade finish');
   }
 
   /** A wait or a clean-up task costs nothing, so it may always begin. The attempt decides if it has two waits. */

@@ -42,7 +42,7 @@ const releaseMs = 1000;
 export class Worker {
   readonly #client: QuorateClient;
   readonly #parts: RegistrationParts;
-  readonly #handlers: Map<string, TaskHandler>;
+  readonly #handlers = new Map<string, TaskHandler>();
   /** The first is that of `start`. The others follow if the cluster has cells. */
   readonly #registrations: [Registration, ...Registration[]];
   readonly #claimer: Claimer;
@@ -53,8 +53,7 @@ export class Worker {
   readonly #stopping = new AbortController();
   #state: 'new' | 'started' | 'draining' | 'ended' = 'new';
 
-  /** @param like deprecated: a worker whose handlers this one shares. */
-  constructor(options: WorkerOptions, like?: Worker) {
+  constructor(options: WorkerOptions) {
     const { client, patienceMs, onCommands = () => {}, onError: tell = warn, onHeard = () => {}, onRegistered } = options;
     checkOptions('createWorker', options, workerOptions);
     const agent = { ...options.agent, capabilities: options.agent.capabilities ?? [] };
@@ -62,7 +61,6 @@ export class Worker {
     const onError = (trouble: unknown): void => void Promise.resolve().then(() => tell(trouble));
     const stopping = this.#stopping.signal;
     this.#client = client;
-    this.#handlers = like === undefined ? new Map() : like.#handlers;
     this.#changes = new Condition(client.surroundings);
     this.#seat = new WorkerSeat(client.surroundings, onError);
     this.#runner = new TaskRunner({

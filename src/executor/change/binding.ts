@@ -24,17 +24,17 @@ export async function bindToRepository(execution: Execution, repository: Reposit
       throw failedWith(error, 'invalid_argument') ? new FatalTaskError(messageOf(error)) : error;
     });
   let binding = await bind(offer.repository);
-  if (binding !== undefined && binding.outcome !== 'here' && repository.ids.includes(binding.source.repository)) {
+  if (binding.outcome !== 'here' && repository.ids.includes(binding.source.repository)) {
     const { repository: id, name } = binding.source;
     // The id of a family brings its tasks to the workers of all forks.
     if (id === familyOf(id) && !isSamePlace(name, offer.name))
       throw unavailable(task, `the task is for ${name}, and this is ${offer.name}`);
     binding = await bind(id);
   }
-  if (binding?.outcome === 'unserved') throw unavailable(task, `the task is for ${binding.source.name}, and this is ${offer.name}`);
-  if (binding?.outcome === 'elsewhere') {
+  if (binding.outcome === 'unserved') throw unavailable(task, `the task is for ${binding.source.name}, and this is ${offer.name}`);
+  if (binding.outcome === 'elsewhere') {
     note(`it is left to the workers of ${binding.source.name}`);
     await unlessPaused(execution, () => context.sleep(`to-repository-${context.fence}`, 1));
   }
-  return { commit: binding?.source.commit ?? offer.commit, race: binding?.race };
+  return { commit: binding.source.commit ?? offer.commit, race: binding.race };
 }

@@ -1,12 +1,7 @@
 import * as z from 'zod';
-import { failedWith } from '../../client/answers.ts';
-import type { QuorateClient } from '../../client/index.ts';
 import { baseStep } from '../../core/source.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { Execution } from '../execution/execution.ts';
-import { WorkerBrokenError } from '../execution/unavailable.ts';
 import type { Repository } from '../git/repository.ts';
-import { SetupError } from '../setup-error.ts';
 import { bindToRepository, type BoundTask } from './binding.ts';
 import { ChangeRun } from './change-run.ts';
 import { WorkspaceOpener } from './change-workspace.ts';
@@ -20,29 +15,9 @@ import { errorOfAttempt, stepOf } from './run-step.ts';
 
 // `agent run --worktree` (docs/guide/coding.md): each task is a change to the repository in which the worker starts.
 
-const needsUpgrade = `--worktree needs state version ${versionWith.steps}`;
-
-/** Without the scope `read`, the worker finds out at its first task. @throws SetupError if the cluster has no steps. */
-export async function checkStateVersion(
-  client: QuorateClient,
-  signal: AbortSignal,
-  needed: number = versionWith.steps,
-  why = needsUpgrade,
-): Promise<void> {
-  try {
-    const { stateVersion = 0 } = await client.status({ signal });
-    if (stateVersion >= needed) return;
-  } catch (error) {
-    if (failedWith(error, 'forbidden')) return;
-    throw error;
-  }
-  throw new SetupError(why, 'upgrade every node, then run `quorate upgrade finish`');
-}
-
 /** Returns the task's result. */
 export const makeChange = (parts: ChangeParts, execution: Execution): Promise<unknown> =>
   withEarlyEnd(execution, async (shortened) => {
-    if (execution.task.createdIndex === undefined) throw new WorkerBrokenError(needsUpgrade);
     const origin = await savedOriginOf(execution, parts.repository);
     return await withPort((port) => workFrom(origin, parts, { ...shortened, env: changeEnv(shortened.env, port) }));
   });

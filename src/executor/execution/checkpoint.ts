@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { TaskContext, WorkerTask } from '../../client/index.ts';
+import type { TaskContext } from '../../client/index.ts';
 
 /** `session` and `spent` belong to the conversation with a coding tool, `change` and `baseStep` to the worktree. */
 type PartName = 'session' | 'spent' | 'change' | 'baseStep';
@@ -12,15 +12,15 @@ const sharedSchema = z.object({ 'quorate.worker': z.record(z.string(), z.unknown
  * has saved nothing, it is the command's value as it is.
  */
 export class Checkpoint {
-  readonly #task: Pick<WorkerTask, 'createdIndex'>;
   readonly #context: Pick<TaskContext, 'save'>;
   readonly #paused: Promise<unknown>;
   #parts: Parts | undefined;
   #command: unknown;
 
-  constructor(task: Pick<WorkerTask, 'createdIndex'>, context: Pick<TaskContext, 'save' | 'saved'>, paused: Promise<unknown>) {
+  constructor(context: Pick<TaskContext, 'save' | 'saved'>, paused: Promise<unknown>) {
     const { data } = sharedSchema.safeParse(context.saved);
-    [this.#task, this.#context, this.#paused] = [task, context, paused];
+    this.#context = context;
+    this.#paused = paused;
     [this.#parts, this.#command] = data === undefined ? [undefined, context.saved] : [data['quorate.worker'], data.command];
   }
 
@@ -30,7 +30,7 @@ export class Checkpoint {
   }
 
   /**
-   * Replaces these parts, and has the task prefer this agent. Before state version 6 they last only for this attempt.
+   * Replaces these parts, and has the task prefer this agent.
    * If the task's budget is used up, the attempt pauses, and starts no further command.
    *
    * @throws the reason of the attempt's signal, if the task is lost.
@@ -38,7 +38,7 @@ export class Checkpoint {
   async save(parts: Parts): Promise<void> {
     this.amend(parts);
     // A pause waits both for the save and for this caller, so the caller must not wait for the pause.
-    if (this.#task.createdIndex !== undefined) await Promise.race([this.#write(true), this.#paused]);
+    await Promise.race([this.#write(true), this.#paused]);
   }
 
   /** Replaces these parts in memory. The next save takes them along. */

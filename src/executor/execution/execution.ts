@@ -62,7 +62,7 @@ async function execute(
     QUORATE_ATTEMPT: `${context.attempt}`,
     QUORATE_FENCE: `${context.fence}`,
   };
-  const checkpoint = new Checkpoint(task, context, once(paused, 'abort'));
+  const checkpoint = new Checkpoint(context, once(paused, 'abort'));
   const execution = {
     ...usageMeterOf(task),
     host,

@@ -10,7 +10,6 @@ describe('api: the watch of a prefix', () => {
   let client: QuorateClient;
   /** The paths that the client has asked for. */
   let asked: string[];
-  let release: '1.3.0' | 'present';
 
   before(async () => {
     node = await localNode();
@@ -18,10 +17,9 @@ describe('api: the watch of a prefix', () => {
 
   beforeEach(() => {
     asked = [];
-    release = 'present';
     const fetchAs: typeof realSurroundings.fetch = (url, init) => {
       asked.push(new URL(url).pathname);
-      return fetch(release === 'present' ? url : url.replace('/v1/watch', '/v1/unknown'), init);
+      return fetch(url, init);
     };
     client = new QuorateClient({ endpoints: [node.base], learnVoters: false }, { ...realSurroundings, fetch: fetchAs });
   });
@@ -75,65 +73,24 @@ describe('api: the watch of a prefix', () => {
     expect(next.mark).to.be.at.least(version);
   });
 
-  for (const at of ['present', '1.3.0'] as const)
-    it(`with whole, yields the entire prefix, also an empty one, and no part of a transaction: ${at}`, async () => {
-      release = at;
-      const watch = client.kv.watch(`${at}/`, { whole: true });
-      const states = [(await watch.next()).value];
+  it('with whole, yields the entire prefix, also an empty one, and no part of a transaction', async () => {
+    const watch = client.kv.watch('db/', { whole: true });
+    const states = [(await watch.next()).value];
 
-      for (const value of ['a', 'b']) {
-        const next = watch.next();
-        await client.kv.txn(['password', 'host'].map((name) => ({ key: `${at}/${name}`, value })));
-        states.push((await next).value);
-      }
-      await client.kv.delete(`${at}/host`);
-      states.push((await watch.next()).value);
+    for (const value of ['a', 'b']) {
+      const next = watch.next();
+      await client.kv.txn(['password', 'host'].map((name) => ({ key: `db/${name}`, value })));
+      states.push((await next).value);
+    }
+    await client.kv.delete('db/host');
+    states.push((await watch.next()).value);
 
-      expect(states.map((keys) => valuesOf(keys).join().replaceAll(`${at}/`, ''))).to.deep.equal([
-        '',
-        'host=a,password=a',
-        'host=b,password=b',
-        'password=b',
-      ]);
-    });
-
-  it('goes on through an older node and back, and yields no change twice', async () => {
-    await client.kv.txn(['a', 'b'].map((name) => ({ key: `mixed/${name}`, value: '1' })));
-    const watch = client.kv.watch('mixed/', { prefix: true });
-    const next = async () =>
-      Object.values((await watch.next()).value)
-        .slice(0, 2)
-        .join();
-    const told = [await next(), await next()];
-
-    release = '1.3.0';
-    await client.kv.delete('mixed/a');
-    told.push(await next());
-    await client.kv.put('mixed/c', '2');
-    told.push(await next());
-    const askedOlder = asked.splice(0);
-    release = 'present';
-    const last = next();
-    while (asked.filter((path) => path === '/v1/watch').length < 3) await client.kv.get('mixed/b');
-    await client.kv.put('mixed/d', '3');
-    told.push(await last);
-
-    expect(told).to.deep.equal(['mixed/a,1', 'mixed/b,1', 'mixed/a,true', 'mixed/c,2', 'mixed/d,3']);
-    expect(askedOlder).to.include('/v1/kv/mixed%2Fc');
-    expect(asked).not.to.include('/v1/kv/mixed%2Fd');
-  });
-
-  it("refuses a whole watch that an older node can't list at once", async () => {
-    for (let part = 0; part < 8; part++)
-      await client.kv.txn(Array.from({ length: 128 }, (_, at) => ({ key: `large/${part}.${at}`, value: '' })));
-    release = '1.3.0';
-
-    const error = await client.kv
-      .watch('large/', { whole: true })
-      .next()
-      .catch((thrown) => thrown);
-
-    expect(error.code).to.equal('upgrade_unfinished');
+    expect(states.map((keys) => valuesOf(keys).join().replaceAll('db/', ''))).to.deep.equal([
+      '',
+      'host=a,password=a',
+      'host=b,password=b',
+      'password=b',
+    ]);
   });
 
   it("begins again with another cluster's cursor, and refuses a wrong one", async () => {

@@ -57,7 +57,7 @@ describe('client: cells', () => {
       const text = JSON.stringify({ state: isQuick ? 'succeeded' : 'running' });
       return { ok: true, status: 200, body: null, text: () => Promise.resolve(text) };
     };
-    // The streams answer as those of 1.1.0 do, so results come by long polls.
+    // The streams refuse the request, so results come by long polls.
     for (const node of cluster.nodes) node.refusal = 'invalid_argument';
     for (let i = 0; i < 300; i++) client.tasks.result(idOf(`slow-${i}`)).catch(nothing);
 

@@ -146,7 +146,7 @@ describe('api: stream', () => {
   it('refuses a report that no frame between nodes can carry', async () => {
     const client = new RawClient(new MemoryCluster());
 
-    const reports = [{ load: -1 }, { latencyMs: 1e300 }, { successRate: 2 }, { load: 0.5, status: 'asleep' }];
+    const reports = [{ load: -1 }, { latencyMs: 1e300 }, { successRate: 2 }, { status: 'asleep' }, { load: 0.5 }];
     const replies = await client.ask(...reports.map((report, i): StreamRequest => [i + 1, 'beat', 'a', 1, report]));
 
     const refusals = reports.slice(1).map(() => 'invalid_argument');

@@ -499,7 +499,7 @@ describe('client: HTTP', () => {
     let client: QuorateClient;
 
     beforeEach(() => {
-      // The streams answer as those of 1.1.0 do, so results come by long polls.
+      // The streams refuse the request, so results come by long polls.
       for (const node of cluster.nodes) node.refusal = 'invalid_argument';
       client = cluster.client();
     });

@@ -4,7 +4,8 @@ import { commandsIn } from '../../../src/state/commands.ts';
 import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 /** A client whose session is open at the first node. */
-async function connected(cluster = new MemoryCluster()) {
+async function connected() {
+  const cluster = new MemoryCluster();
   const client = cluster.client();
   const node = cluster.nodes[0] ?? expect.fail('there is a node');
   await cluster.outcome(client.kv.put('first', 'v'));
@@ -52,17 +53,6 @@ describe('client: the writes of one turn', () => {
     const codes = await ends(put('a'), put('b'), put('c', { ttlMs: 1 }), put('d'), put('a'));
 
     expect([codes, keys()]).to.deep.equal([['ok', 'ok', 'invalid_argument', 'ok', 'ok'], 'abda']);
-  });
-
-  it('are sent singly until the cluster has state version 6', async () => {
-    const { cluster, put, ends, sizes } = await connected(new MemoryCluster(3, {}, 5));
-
-    await ends(put('a'), put('b'));
-    cluster.apply({ op: 'SetStateVersion', version: 6 });
-    await cluster.run(16_000);
-    await ends(put('a'), put('b'));
-
-    expect(sizes()).to.deep.equal([1, 1, 2]);
   });
 
   it('are sent singly after a node has refused their batch', async () => {

@@ -7,7 +7,6 @@ import type { TaskHandler } from '../../../src/client/worker/handler.ts';
 import { Runs } from '../../../src/client/worker/runs.ts';
 import { createWorker } from '../../../src/client/worker/worker.ts';
 import { taskId } from '../../../src/core/ids.ts';
-import { decodeRequests, encodeStreamMessage } from '../../../src/wire/stream.ts';
 import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 const claimed = (id: string, fence: number, leaseMs = 1000): ClaimedTask => ({
@@ -144,27 +143,6 @@ describe('client: a worker with a run of tasks', () => {
     expect(cluster.state.tasks.counts().succeeded).to.equal(3003);
     expect(Math.max(...last) - Math.min(...last)).to.be.at.most(200);
     expect(cluster.events.filter((event) => event.kind === 'task' && event.state === 'assigned')).to.have.length(3003);
-  });
-
-  it('asks for runs only once if the node refuses that field', async () => {
-    const connect = cluster.connect.bind(cluster);
-    let asked = 0;
-    cluster.connect = (url) => {
-      const socket = connect(url);
-      const send = socket.send.bind(socket);
-      // One field too many gets the answer that a node of 1.0.0 gives to `runs`.
-      socket.send = (message) =>
-        send(
-          encodeStreamMessage(
-            (decodeRequests(message) ?? []).map((request) => (request.at(-1) === 'runs' ? request.concat(++asked) : request)),
-          ),
-        );
-      return socket;
-    };
-
-    await work(async ({ payload }) => payload, 1);
-
-    expect([results(), asked]).to.deep.equal([['0', '1', '2'], 1]);
   });
 });
 

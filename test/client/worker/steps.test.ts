@@ -342,19 +342,6 @@ describe('client: the steps of a handler', () => {
     expect([task()?.state, task('undo')?.result]).to.deep.equal(['cancelled', '"B7"']);
   });
 
-  it('go on after a saved failure at state version 6', async () => {
-    await run(({ step }) => step('a', decline('a')).catch(() => step('b', () => 1)), {}, 6);
-
-    expect(task()?.result).to.equal('1');
-  });
-
-  it('do not run during an upgrade', async () => {
-    await run((ctx) => ctx.step('a', () => ran.push('a')), { maxAttempts: 1 }, 5);
-
-    expect(task()?.error).to.contain('upgrade finish');
-    expect(ran).to.deep.equal([]);
-  });
-
   const misuses: Record<string, (ctx: TaskContext) => Promise<unknown>> = {
     'step a occurs twice': (ctx) => ctx.step('a', () => 1).then(() => ctx.step('a', () => 1)),
     'the name of a step must be one line': (ctx) => ctx.step('a\nb', () => 1),

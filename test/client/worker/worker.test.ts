@@ -601,21 +601,6 @@ describe('client: worker', () => {
     await cluster.outcome(running.drain());
   });
 
-  it('works while the upgrade from release 0.1.0 is unfinished', async () => {
-    for (const node of cluster.nodes) node.isEarlier = true;
-    const running = worker().onTask('t', work(10));
-    await cluster.outcome(running.start());
-
-    await cluster.run(60_000);
-    await submit('a');
-    await cluster.run(100);
-    await cluster.outcome(running.drain());
-
-    expect(task('a')?.state).to.equal('succeeded');
-    expect(cluster.state.registry.get(w)).to.equal(undefined);
-    expect(errors).to.deep.equal([]);
-  });
-
   it('claims again soon after a quorum has returned, however long there was none', async () => {
     const running = worker().onTask('t', work(10));
     await cluster.outcome(running.start());

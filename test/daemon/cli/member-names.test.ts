@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import { isOutside } from '../../../daemon/cli/member-names.ts';
 import { type FakeNode, fakeNode } from '../commands/fake-node.ts';
 import { run, runWith } from '../../support/processes/run.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 
 /** Its first label is too long for DNS, so the resolver refuses it without a query. */
 const unknownUrl = (name: string): string => `http://${name.repeat(64)}.quorate-peers:7401`;
@@ -27,7 +28,17 @@ describe("commands outside the nodes' network", () => {
       voter: true,
       knows: 9,
     }));
-    const own = { nodeId: 'a', name: 'a', clusterId: 'c', version: '', role: 'leader', term: 1, commitIndex: 9, appliedIndex: 9 };
+    const own = {
+      ...soundStatus,
+      nodeId: 'a',
+      name: 'a',
+      clusterId: 'c',
+      version: '',
+      role: 'leader',
+      term: 1,
+      commitIndex: 9,
+      appliedIndex: 9,
+    };
     const partition = { state: 'healthy', reachable };
     answers['GET /v1/status'] = [200, { ...own, leader: { nodeId: 'a', http: unknownUrl('a') }, members, partition }];
     answers['GET /v1/upgrade'] = [200, { version: 9, members }];

@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect } from 'chai';
 import { run } from '../../support/processes/run.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 
 describe('daemon: chaos', function () {
   // The command waits 2 s beyond `--for` for a node's answer.
@@ -20,7 +21,16 @@ describe('daemon: chaos', function () {
       peer: '',
       voter: true,
     };
-    const place = { clusterId: 'c', version: '1.0.0', role: 'leader', term: 1, leader: self, commitIndex: 1, appliedIndex: 1 };
+    const place = {
+      ...soundStatus,
+      clusterId: 'c',
+      version: '1.0.0',
+      role: 'leader',
+      term: 1,
+      leader: self,
+      commitIndex: 1,
+      appliedIndex: 1,
+    };
     const partition = { state: 'healthy', reachable: [] };
     const status = { ...self, ...place, members: [self], partition, chaos: { allowed: true, faults: [] } };
 

@@ -2,11 +2,13 @@ import { createServer } from 'node:http';
 import { expect } from 'chai';
 import { localNode } from '../../support/api/local-node.ts';
 import { runWith } from '../../support/processes/run.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 
 type Answer = readonly [status: number, body: unknown] | 'hang' | 'interrupt';
 
 const members = ['n1', 'n2'].map((name) => ({ nodeId: name, name, http: '', peer: '', voter: true }));
 const statusAt = (http: string): object => ({
+  ...soundStatus,
   nodeId: 'n1',
   name: 'n1',
   clusterId: 'c',

@@ -52,7 +52,7 @@ describe('daemon: events of a node', () => {
 
   it('are followed by type, also by the names that the flags had', async () => {
     expect(await printed('events', '--follow', '--type', 'task,vote')).to.deep.equal([7, 8, 9, 10]);
-    await printed('events', '--kinds', 'task', '--from', '6');
+    await printed('events', '--type', 'task', '--from', '6');
 
     expect(asked).to.deep.equal(['/v1/events?kinds=task%2Cvote&proofs=true', '/v1/events?from=6&kinds=task&proofs=true']);
   });

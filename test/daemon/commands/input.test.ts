@@ -307,7 +307,7 @@ describe('input of commands', () => {
   });
 
   it('joins repeated lists, and notes a dropped value and a missing unit', async () => {
-    const { err } = await quorate('task submit t --id twice --requires a --requires b --title x --title y --deadline 3600 --delay-ms 5');
+    const { err } = await quorate('task submit t --id twice --requires a --requires b --title x --title y --deadline 3600 --delay 5ms');
 
     expect(await json('task get twice')).to.deep.include({ requires: ['a', 'b'], title: 'y' });
     expect(err).to.equal(
@@ -379,8 +379,8 @@ describe('input of commands', () => {
     expect((await quorate('task cancel abcdef012345')).err).to.contain('ambiguous');
   });
 
-  it('knows `kv del` and `kv get --prefix`', async () => {
-    for (const line of ['kv put app/a 1', 'kv put app/b 2', 'kv del app/a']) await quorate(line);
+  it('knows `kv get --prefix`', async () => {
+    for (const line of ['kv put app/a 1', 'kv put app/b 2', 'kv delete app/a']) await quorate(line);
 
     expect((await quorate('kv get --prefix app/')).out).to.match(/^KEY.*\napp\/b +\d+ +2\n$/);
   });

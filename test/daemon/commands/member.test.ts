@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { run, runWith } from '../../support/processes/run.ts';
 import { type FakeNode, fakeNode, silentNode } from './fake-node.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 
 const member = { nodeId: 'n1', name: 'node-1', http: 'http://127.0.0.1:1', peer: '127.0.0.1:2', voter: true };
 const vote = {
@@ -79,7 +80,16 @@ describe('daemon: members', () => {
   it("asks other voters and cells without an operator's token", async () => {
     const refusal = [401, { code: 'unauthorized' }] as const;
     const other = await fakeNode({ 'GET /v1/status': refusal, 'GET /v1/events': refusal });
-    const place = { clusterId: 'c', version: '1.0.0', role: 'leader', term: 1, leader: member, commitIndex: 1, appliedIndex: 1 };
+    const place = {
+      ...soundStatus,
+      clusterId: 'c',
+      version: '1.0.0',
+      role: 'leader',
+      term: 1,
+      leader: member,
+      commitIndex: 1,
+      appliedIndex: 1,
+    };
     const members = [member, { ...member, nodeId: 'n2', name: 'node-2', http: other.at[1] }];
     const cell = { number: 0, of: 2 };
     const own = await fakeNode({

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { run } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 
 describe('status --wait', () => {
   it('does not wait for nodes that refuse the token', async () => {
@@ -16,7 +17,16 @@ describe('status --wait', () => {
 describe('status --check', () => {
   it('fails while a member is draining, so that no script stops the next one', async () => {
     const self = { nodeId: 'n1', name: 'node-1', http: 'http://127.0.0.1:1', peer: '', voter: true };
-    const place = { clusterId: 'c', version: '1.0.0', role: 'leader', term: 1, leader: self, commitIndex: 1, appliedIndex: 1 };
+    const place = {
+      ...soundStatus,
+      clusterId: 'c',
+      version: '1.0.0',
+      role: 'leader',
+      term: 1,
+      leader: self,
+      commitIndex: 1,
+      appliedIndex: 1,
+    };
     const status = { ...self, ...place, members: [self], partition: { state: 'healthy', reachable: [] }, isDraining: true };
     const node = await fakeNode({ 'GET /v1/status': [200, status] });
 

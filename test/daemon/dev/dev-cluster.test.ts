@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { DevCluster } from '../../../daemon/dev/dev-cluster.ts';
 import { run } from '../../support/processes/run.ts';
 import { freeRange } from '../../../daemon/node/addresses.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 
 describe('daemon: dev cluster @slow', () => {
   let folder = '';
@@ -48,7 +49,7 @@ describe('daemon: dev cluster @slow', () => {
   it('is up only once a founder that missed the first election counts, so that any node may then be killed', async () => {
     const ports = { httpPort: await freeRange(1), peerPort: await freeRange(1) };
     const names = { nodeId: 'n', name: 'node-1', clusterId: 'c', version: '1', leader: { nodeId: 'n', http: '' } };
-    const status = { ...names, role: 'leader', term: 1, members: [], partition: { state: 'healthy', reachable: [] } };
+    const status = { ...soundStatus, ...names, role: 'leader', term: 1, members: [], partition: { state: 'healthy', reachable: [] } };
     const daemon = join(folder, 'daemon.mjs');
     writeFileSync(
       daemon,

@@ -14,12 +14,14 @@ import { freeRange } from '../../../daemon/node/addresses.ts';
 import { initCluster } from '../../../daemon/node/genesis.ts';
 import { run } from '../../support/processes/run.ts';
 import { fakeNode } from '../commands/fake-node.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 
 const names = ['node-1', 'node-2', 'node-3'];
 const members = names.map((name) => ({ nodeId: name, name, http: `http://${name}:7401`, peer: `${name}:7501`, voter: true }));
 
 const statusOf = (name: string, change: Partial<Status> = {}): Status => ({
   ...statusSchema.parse({
+    ...soundStatus,
     nodeId: name,
     name,
     clusterId: 'c',

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { run } from '../../support/processes/run.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 
 describe('daemon: clocks of a cluster', () => {
   it('are compared also at a node that only --ca makes trusted', async () => {
@@ -18,7 +19,14 @@ describe('daemon: clocks of a cluster', () => {
     await once(server, 'listening');
     const member = { nodeId: 'n', name: 'n', http: `https://127.0.0.1:${(server.address() as AddressInfo).port}`, peer: '', voter: true };
     const raft = { role: 'leader', term: 1, leader: member, commitIndex: 1, appliedIndex: 1, members: [member] };
-    const status = { ...member, ...raft, clusterId: 'c', version: '1.0.0', partition: { state: 'healthy', reachable: ['n'] } };
+    const status = {
+      ...soundStatus,
+      ...member,
+      ...raft,
+      clusterId: 'c',
+      version: '1.0.0',
+      partition: { state: 'healthy', reachable: ['n'] },
+    };
     server.on('request', ({ url = '' }, response) => {
       response.writeHead(['/v1/status', '/livez'].includes(url) ? 200 : 404, { date: new Date(0).toUTCString() });
       response.end(JSON.stringify(status));

@@ -3,11 +3,13 @@ import { statusSchema } from '../../../daemon/cli/answers/status.ts';
 import { healthChecks } from '../../../daemon/doctor/cluster-checks.ts';
 import { run } from '../../support/processes/run.ts';
 import { fakeNode } from '../commands/fake-node.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 
 const memberOf = (name: string, voter = true) => ({ nodeId: `id-${name}`, name, http: 'http://127.0.0.1:1', peer: '127.0.0.1:2', voter });
 
 const statusOf = (members: readonly object[], reachable: readonly string[]) =>
   statusSchema.parse({
+    ...soundStatus,
     ...memberOf('a'),
     clusterId: 'c',
     version: '1.0.0',

@@ -4,7 +4,7 @@ import { mergedKeys, nodeSettings } from '../../../daemon/node/config.ts';
 import { keyHelp, nodeToml } from '../../../daemon/node/keys.ts';
 import { CliError } from '../../../daemon/cli/errors.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
-import { withUsableHeartbeat } from '../../../src/node/legacy.ts';
+import { withUsableHeartbeat } from '../../../daemon/node/stored-settings.ts';
 
 const file = (text: string) => ({ text: `name = "node-1"\n${text}`, path: 'node.toml' });
 
@@ -27,9 +27,9 @@ describe('daemon: configuration of a node', () => {
 
   it('prefers the file to defaults, the environment to the file and flags to the environment', () => {
     const sources = {
-      file: file('http-port = 1\npeer-port = 1\nheartbeat-ms = 20'),
-      env: { QUORATE_PEER_PORT: '2', QUORATE_HEARTBEAT_MS: '30ms' },
-      flags: { 'heartbeat-ms': '40' },
+      file: file('http-port = 1\npeer-port = 1\nheartbeat = 20'),
+      env: { QUORATE_PEER_PORT: '2', QUORATE_HEARTBEAT: '30ms' },
+      flags: { heartbeat: '40' },
     };
 
     const settings = nodeSettings(sources);
@@ -76,14 +76,14 @@ describe('daemon: configuration of a node', () => {
     const warnings: string[] = [];
     const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) };
 
-    expect(withUsableHeartbeat({ ...settings, logger })).to.include({ heartbeatMs: 2000, electionTimeoutMs: 15_000 });
+    expect(withUsableHeartbeat(settings, logger)).to.include({ heartbeatMs: 2000, electionTimeoutMs: 15_000 });
     expect(warnings.join()).to.contain('set heartbeat to 2s or less');
   });
 
   for (const [flag, value] of [
     ['http-port', 'seven'],
     ['http-port', '65536'],
-    ['heartbeat-ms', '1'],
+    ['heartbeat', '1'],
     ['log-level', 'loud'],
     ['election-timeout', '300'],
     ['advertise-http', '10.0.0.4:7401'],
@@ -108,20 +108,15 @@ describe('daemon: configuration of a node', () => {
     expect(settings.gossip.flushMs).to.equal(20);
   });
 
-  it('goes on reading keys by the names that they had', () => {
-    const settings = nodeSettings({
-      file: file('heartbeat-ms = 20'),
-      env: { QUORATE_ELECTION_TIMEOUT_MS: '300' },
-      flags: { 'gossip-ttl': '3' },
-    });
+  it('reads the keys of a node.toml of release 0.1.0, and refuses their names in variables', () => {
+    const stored = file('heartbeat-ms = 20\nelection-timeout-ms = 300\ngossip-ttl = 3\ngossip-flush-ms = 7');
+
+    const settings = nodeSettings({ file: stored, env: {}, flags: {} });
+    const error = failureOf(() => nodeSettings({ file: stored, env: { QUORATE_HEARTBEAT_MS: '30' }, flags: {} }));
 
     expect(settings).to.include({ heartbeatMs: 20, electionTimeoutMs: 300 });
-    expect(settings.gossip.ttl).to.equal(3);
-  });
-
-  it('a new node.toml sets no key that the previous release refuses, unless it was asked for', () => {
-    expect(nodeToml({ lead: 'normal' })).not.to.match(/^(lead|allow-chaos) /m);
-    expect(nodeToml({ lead: 'last' })).to.match(/^lead = "last"$/m);
+    expect(settings.gossip).to.include({ ttl: 3, flushMs: 7 });
+    expect(error.message).to.contain('QUORATE_HEARTBEAT_MS');
   });
 
   it('writes every key into node.toml, and reads the same settings from it', () => {

@@ -107,13 +107,13 @@ function commandAt(index: number, command: Command, term = 1): Entry {
 /** Runs a recovery that ends early, because a directory lies where it writes a file. */
 async function interrupted({ dataDir }: StoppedNode, file: string): Promise<void> {
   await mkdir(join(dataDir, file));
-  expect((await run('recover', '--data-dir', dataDir, accepted)).code).not.to.equal(0);
+  expect((await run('dr', 'promote', '--data-dir', dataDir, accepted)).code).not.to.equal(0);
   await rm(join(dataDir, file), { recursive: true });
 }
 
 describe('daemon: recover @slow', () => {
   it('asks for consent only if there is a node', async () => {
-    const { code, err } = await run('recover', '--data-dir', 'no-such-directory');
+    const { code, err } = await run('dr', 'promote', '--data-dir', 'no-such-directory');
 
     expect(code).to.equal(1);
     expect(err).to.match(/^quorate: recover: no-such-directory\/node.toml can't be read: .*name the data directory of a node\n$/);
@@ -139,7 +139,7 @@ describe('daemon: recover @slow', () => {
       guarded(4, 'secret-unlock', 'secret:db', '{"version":2}'),
     ]);
 
-    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(code, err).to.equal(0);
     const { state } = await node.recovered();
@@ -161,7 +161,7 @@ describe('daemon: recover @slow', () => {
       const old = JSON.stringify({ index: 0, members: [...members, ...moved].map((one) => ({ ...one, voter: one.nodeId !== nodeId })) });
       if (list !== 'missing') await writeFile(join(node.dataDir, 'peers.json'), list === 'empty' ? '' : old);
 
-      const { err } = await run('recover', '--data-dir', node.dataDir, accepted).finally(() => joined.close());
+      const { err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted).finally(() => joined.close());
 
       expect(err).to.contain('joined had a leader');
     });
@@ -170,7 +170,7 @@ describe('daemon: recover @slow', () => {
     const node = await StoppedNode.in(directory, 3);
     await node.write([commandAt(1, submission())], { currentTerm: Number.MAX_SAFE_INTEGER });
 
-    await run('recover', '--data-dir', node.dataDir, accepted);
+    await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect((await node.recovered()).term).to.equal(1);
   });
@@ -181,7 +181,7 @@ describe('daemon: recover @slow', () => {
     const moved = node.genesis.members.map((member) => ({ ...member, http: 'http://10.0.0.1:7401', voter: true }));
     await writeFile(join(node.dataDir, 'peers.json'), JSON.stringify({ index: 1, members: moved }));
 
-    await run('recover', '--data-dir', node.dataDir, accepted);
+    await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect((await node.recovered()).genesis.members[0]?.http).to.equal('http://10.0.0.1:7401');
   });
@@ -192,7 +192,7 @@ describe('daemon: recover @slow', () => {
     const members = node.genesis.members.map((member) => ({ ...member, http: '', voter: true }));
     await writeFile(join(node.dataDir, 'peers.json'), JSON.stringify({ index: 1, members }));
 
-    await run('recover', '--data-dir', node.dataDir, accepted);
+    await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect((await node.recovered()).genesis.members).to.deep.equal(node.genesis.members.slice(0, 1));
   });
@@ -205,7 +205,7 @@ describe('daemon: recover @slow', () => {
     await writeFile(join(directory, 'genesis.json'), JSON.stringify({ ...node.genesis, members: others }));
     await writeFile(join(node.dataDir, 'peers.json'), '{"ind');
 
-    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(code, err).to.equal(0);
     expect((await node.recovered()).genesis.members).to.deep.equal([{ ...own, name: 'joined' }]);
@@ -217,7 +217,7 @@ describe('daemon: recover @slow', () => {
     const settings = join(node.dataDir, 'node.toml');
     await writeFile(settings, (await readFile(settings, 'utf8')).replace('auth = "none"', 'auth = "token"'));
 
-    const { err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(err).to.contain(`quorate token create --can admin --ttl 30d --data-dir ${node.dataDir}`);
   });
@@ -230,7 +230,7 @@ describe('daemon: recover @slow', () => {
       const node = await StoppedNode.in(join(directory, String(nodes)), nodes);
       await node.write([commandAt(1, submission())]);
 
-      const { err } = await run('recover', '--data-dir', node.dataDir, accepted);
+      const { err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
       expect((await node.recovered()).genesis.votes).to.deep.equal({ guardMembership: isGuarded });
       expect(err).to.contain(`changes of the voters need ${isGuarded ? 'a certificate' : 'no certificate'}`);
@@ -241,8 +241,8 @@ describe('daemon: recover @slow', () => {
     const node = await StoppedNode.in(directory, 3);
     await node.write([commandAt(1, submission()), commandAt(2, { op: 'Tick' }, 2)], { currentTerm: 2, rejoining: 77 });
 
-    const looked = await run('recover', '--data-dir', node.dataDir, '--dry-run', '-o', 'json');
-    const recovered = await run('recover', '--data-dir', node.dataDir, accepted);
+    const looked = await run('dr', 'promote', '--data-dir', node.dataDir, '--dry-run', '-o', 'json');
+    const recovered = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(JSON.parse(looked.out)).to.deep.equal({ index: 2, term: 2, isIncomplete: true });
     expect(recovered.code, recovered.err).to.equal(0);
@@ -257,7 +257,7 @@ describe('daemon: recover @slow', () => {
     const database = join(node.dataDir, 'store', 'db');
     for (const name of await readdir(database)) if (name.endsWith('.log')) await truncate(join(database, name), 3);
 
-    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(code, err).to.equal(0);
     expect(err).to.match(/ends in term 1 at index 2; .* is damaged \(.*\), and this is its intact part/);
@@ -274,7 +274,7 @@ describe('daemon: recover @slow', () => {
     const list = join(database, (await readFile(join(database, 'CURRENT'), 'utf8')).trimEnd());
     await truncate(list, (await stat(list)).size - 3);
 
-    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(code, err).to.equal(0);
     expect(err).to.contain('ends in term 1 at index 21');
@@ -285,7 +285,7 @@ describe('daemon: recover @slow', () => {
     await node.write([commandAt(1, submission()), commandAt(2, { op: 'Tick' })]);
     await node.damageSnapshot(1, 0);
 
-    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(code, err).to.equal(0);
     expect(err).to.contain('ends in term 1 at index 2');
@@ -305,7 +305,7 @@ describe('daemon: recover @slow', () => {
       const store = join(node.dataDir, 'store');
       for (const name of await readdir(store, { recursive: true })) if (lost.test(name)) await rm(join(store, name), { recursive: true });
 
-      const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+      const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
       expect(code, err).to.equal(0);
       expect(err).to.contain('at index 2').and.contain('only its snapshot can be used');
@@ -320,7 +320,7 @@ describe('daemon: recover @slow', () => {
     await mkdir(join(node.dataDir, folder));
     for (const name of [...files, join(folder, 'copy.snap')]) await writeFile(join(node.dataDir, name), '');
 
-    expect((await run('recover', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
+    expect((await run('dr', 'promote', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
 
     expect(await readdir(node.dataDir)).to.include.members([...files, folder]);
   });
@@ -329,7 +329,7 @@ describe('daemon: recover @slow', () => {
     const node = await StoppedNode.in(directory, 1);
     await writeFile(join(node.dataDir, 'key'), 'CAES');
 
-    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(code).to.equal(1);
     expect(err).to.contain(`${join(node.dataDir, 'key')} can't be read`);
@@ -341,7 +341,7 @@ describe('daemon: recover @slow', () => {
     await node.write([commandAt(1, submission()), commandAt(2, { op: 'Tick' })]);
     await node.damageSnapshot(1, 1);
 
-    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(code).to.equal(1);
     expect(err).to.contain('snapshot is missing or corrupt').and.contain('recover another node, or restore a snapshot file');
@@ -351,9 +351,9 @@ describe('daemon: recover @slow', () => {
     const node = await StoppedNode.in(directory, 3);
     await mkdir(join(node.dataDir, 'store.damaged-1'));
 
-    const { err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
     await node.write([commandAt(1, submission())], { currentTerm: 1, rejoining: 77 });
-    const looked = await run('recover', '--data-dir', node.dataDir, '--dry-run');
+    const looked = await run('dr', 'promote', '--data-dir', node.dataDir, '--dry-run');
 
     expect(err).to.contain('is empty').and.contain('rename store.damaged-1 to store');
     expect(looked.out, 'it compares nodes').to.contain('at index 1').and.contain('store.damaged-1 may have more');
@@ -364,8 +364,8 @@ describe('daemon: recover @slow', () => {
     await node.write([], { currentTerm: 1, rejoining: 77 });
     await mkdir(join(node.dataDir, 'store', 'damaged'));
 
-    const looked = await run('recover', '--data-dir', node.dataDir, '--dry-run');
-    const { err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const looked = await run('dr', 'promote', '--data-dir', node.dataDir, '--dry-run');
+    const { err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(looked.out).to.contain('store/damaged may have more');
     expect(err).to.contain('is empty').and.contain('move the files of store/damaged into store');
@@ -379,18 +379,18 @@ describe('daemon: recover @slow', () => {
       await rename(join(node.dataDir, 'store', 'db'), join(node.dataDir, place, 'db'));
 
       for (const flag of ['--dry-run', accepted])
-        expect((await run('recover', '--data-dir', node.dataDir, flag)).err).to.contain('start the node once');
+        expect((await run('dr', 'promote', '--data-dir', node.dataDir, flag)).err).to.contain('start the node once');
     });
   }
 
   it('refuses a node without a store, which must not pass for a new one afterwards', async () => {
     const node = await StoppedNode.in(directory, 3);
 
-    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     expect(code).to.equal(1);
     expect(err).to.contain('is empty');
-    const looked = await run('recover', '--data-dir', node.dataDir, '--dry-run', '-o', 'json');
+    const looked = await run('dr', 'promote', '--data-dir', node.dataDir, '--dry-run', '-o', 'json');
     expect(JSON.parse(looked.out)).to.include({ index: 0, isIncomplete: true });
   });
 
@@ -404,7 +404,7 @@ describe('daemon: recover @slow', () => {
 
     expect(code).to.equal(1);
     expect(err).to.contain('was interrupted').and.contain(`quorate dr promote --data-dir ${node.dataDir}`);
-    expect((await run('recover', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
+    expect((await run('dr', 'promote', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
     expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
   });
 
@@ -414,7 +414,7 @@ describe('daemon: recover @slow', () => {
     await interrupted(node, 'started');
     await rename(join(node.dataDir, 'store', 'db'), join(directory, 'db'));
 
-    const { code, err } = await run('recover', '--data-dir', node.dataDir, '--dry-run');
+    const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, '--dry-run');
 
     expect(code).to.equal(1);
     expect(err).to.contain('was interrupted');
@@ -436,12 +436,12 @@ describe('daemon: recover @slow', () => {
     await interrupted(node, 'started');
     const release = await lockDirectory(node.dataDir);
 
-    const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+    const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     await release();
     expect(code).to.equal(1);
     expect(err).to.contain('is in use by another process');
-    expect((await run('recover', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
+    expect((await run('dr', 'promote', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
   });
 
   it('notices a process that has the store open and is silent, also without the lock of the data directory', async () => {
@@ -451,22 +451,22 @@ describe('daemon: recover @slow', () => {
     const holder = spawn(process.execPath, ['-e', hold, join(node.dataDir, 'store', 'db')]);
     await once(holder.stdout, 'data');
 
-    const { err } = await run('recover', '--data-dir', node.dataDir, accepted, '--force');
+    const { err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted, '--force');
 
     holder.kill();
     await once(holder, 'exit');
     expect(err).to.contain('is in use by another process');
-    expect((await run('recover', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
+    expect((await run('dr', 'promote', '--data-dir', node.dataDir, accepted)).code).to.equal(0);
   });
 
   it('begins again when the second recovery of a node was interrupted early', async () => {
     const node = await StoppedNode.in(directory, 3);
     await node.write([commandAt(1, submission())]);
-    await run('recover', '--data-dir', node.dataDir, accepted);
+    await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
     const { clusterId } = (await node.recovered()).genesis;
     await interrupted(node, 'node.toml.new');
 
-    const { code, out } = await run('recover', '--data-dir', node.dataDir, accepted, '-o', 'json');
+    const { code, out } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted, '-o', 'json');
 
     expect(code).to.equal(0);
     expect(JSON.parse(out).clusterId).not.to.equal(clusterId);
@@ -481,7 +481,7 @@ describe('daemon: recover @slow', () => {
     try {
       await node.write([commandAt(1, submission())]);
 
-      const { code, err } = await run('recover', '--data-dir', node.dataDir, accepted);
+      const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
       expect(code, err).to.equal(0);
       expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
@@ -501,7 +501,7 @@ describe('daemon: recover @slow', () => {
     for (const name of ['db', 'guard-0']) await rename(join(node.dataDir, 'store', name), join(aside, 'old', name));
     await rename(join(aside, 'store', 'db'), join(node.dataDir, 'store', 'db'));
 
-    const { code, out } = await run('recover', '--data-dir', node.dataDir, accepted, '-o', 'json');
+    const { code, out } = await run('dr', 'promote', '--data-dir', node.dataDir, accepted, '-o', 'json');
 
     expect(code).to.equal(0);
     expect((await node.recovered()).state.tasks.get(t1)?.state).to.equal('pending');
@@ -514,7 +514,7 @@ describe('daemon: recover @slow', () => {
     await node.write([commandAt(1, submission())]);
     await chown(node.dataDir, 65_534, 65_534);
 
-    await run('recover', '--data-dir', node.dataDir, accepted);
+    await run('dr', 'promote', '--data-dir', node.dataDir, accepted);
 
     const paths = await readdir(node.dataDir, { recursive: true });
     const owners = await Promise.all(paths.map(async (path) => (await stat(join(node.dataDir, path))).uid));
@@ -581,7 +581,7 @@ describe('daemon: recover @slow', () => {
       await symlink(link.endsWith('started') ? join(foreign, 'shadow') : foreign, path);
       await chown(dataDir, 65_534, 65_534);
 
-      const { err } = await run('recover', '--data-dir', dataDir, accepted);
+      const { err } = await run('dr', 'promote', '--data-dir', dataDir, accepted);
 
       expect(await readdir(foreign)).to.deep.equal(['shadow']);
       expect(await readFile(join(foreign, 'shadow'), 'utf8')).to.equal('secret');
@@ -625,7 +625,7 @@ describe('daemon: recover @slow', () => {
     try {
       spawnSync('mount', ['-o', 'remount,ro,bind', node.dataDir]);
 
-      const { code, err } = await run('recover', '--data-dir', node.dataDir, '--dry-run');
+      const { code, err } = await run('dr', 'promote', '--data-dir', node.dataDir, '--dry-run');
 
       expect(code).to.equal(1);
       expect(err).to.contain("can't be opened").and.contain('writable for this user');

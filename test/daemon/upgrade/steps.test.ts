@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { permitKey, roundKey } from '../../../src/core/permit.ts';
 import { run } from '../../support/processes/run.ts';
 import { type FakeNode, fakeNode } from '../commands/fake-node.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 
 type Answers = Record<string, [number, unknown]>;
 
@@ -20,7 +21,17 @@ describe('upgrade: a learner that is not ready', () => {
       { nodeId: 'a', name: 'a', http, peer: '', voter: true, knows: knows[0], hasVoted: true },
       { nodeId: 'b', name: 'b', http: 'http://127.0.0.1:1', peer: '', voter: false, knows: knows[1], hasVoted: true },
     ];
-    const own = { nodeId: 'a', name: 'a', clusterId: 'c', version: '', role: 'leader', term: 1, commitIndex: 9, appliedIndex: 9 };
+    const own = {
+      ...soundStatus,
+      nodeId: 'a',
+      name: 'a',
+      clusterId: 'c',
+      version: '',
+      role: 'leader',
+      term: 1,
+      commitIndex: 9,
+      appliedIndex: 9,
+    };
     const [partition, audit] = [
       { state: 'healthy', reachable: [] },
       { index: 9, differing: [], silent: ['b'] },

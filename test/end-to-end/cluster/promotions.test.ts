@@ -126,7 +126,7 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
     const wanted = await served(`${base}/v1/members/${last}`, { method: 'DELETE' });
     const evict = await approve('evict.json', wanted as unknown as Wanted);
 
-    const removed = await run('member', 'remove', 'node-5', '--certificate', evict);
+    const removed = await run('member', 'remove', 'node-5', '--cert', evict);
     const chain = inDirectory('longer-chain.json');
     const shown = await run('vote', 'epoch', chain);
     cluster.killJoined();

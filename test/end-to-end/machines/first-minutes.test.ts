@@ -137,9 +137,6 @@ describe('end to end: the package, installed in an empty folder', function () {
       expect(await readFile(inProject('node_modules/quorate-client/THIRD-PARTY-NOTICES.txt'), 'utf8'))
         .to.match(/^msgpackr \d/m)
         .and.not.match(/^(fastify|libp2p|level|msgpackr-extract) \d/m);
-      expect(
-        await evaluate("import { startNode } from 'quorate-client'; try { startNode() } catch (error) { console.log(error.message) }"),
-      ).to.include('startNode needs the server');
     });
 
     for (const entry of ['', '/verify', '/linearizability'])

@@ -153,11 +153,11 @@ describe('end to end: snapshot files, and the way back after the loss of a major
     const oldId = (JSON.parse(readFileSync(join(cluster.directory, 'genesis.json'), 'utf8')) as { clusterId: string }).clusterId;
     cpSync(join(dataDir, 'node.toml'), join(directory, 'node.toml'));
 
-    const refused = await typing('yes', 'recover', '--data-dir', dataDir);
+    const refused = await typing('yes', 'dr', 'promote', '--data-dir', dataDir);
     expect(refused.code).to.equal(7);
     expect(refused.stderr).to.contain(sentence).and.contain('nothing was changed');
     expect(readFileSync(join(dataDir, 'node.toml'), 'utf8')).to.equal(readFileSync(join(directory, 'node.toml'), 'utf8'));
-    const recovered = await typing(sentence, 'recover', '--data-dir', dataDir);
+    const recovered = await typing(sentence, 'dr', 'promote', '--data-dir', dataDir);
 
     expect(recovered.code, recovered.stderr).to.equal(0);
     await start(dataDir);
@@ -179,9 +179,10 @@ describe('end to end: snapshot files, and the way back after the loss of a major
     expect((await json(`${old}/v1/status`))?.['leader']).to.equal(null);
   });
 
-  it('recover does not touch a node that runs', async () => {
+  it('dr promote does not touch a node that runs', async () => {
     const running = await inProcess(
-      'recover',
+      'dr',
+      'promote',
       '--data-dir',
       join(cluster.directory, 'node-3'),
       '--i-accept-that-acknowledged-work-may-be-lost',

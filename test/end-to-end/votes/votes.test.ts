@@ -165,7 +165,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
       'patch 7',
       '--kind',
       'review',
-      '--timeout-ms',
+      '--open-for',
       '60s',
       '-o',
       'json',
@@ -233,7 +233,7 @@ describe('end to end: Byzantine votes among four real processes', function () {
       'auditor',
       '--capabilities',
       'opinion:audit',
-      '--ttl-ms',
+      '--ttl',
       '1s',
       '--judge',
       choose,
@@ -263,8 +263,8 @@ describe('end to end: Byzantine votes among four real processes', function () {
 
     const expected = await inProcess(...wait, '--expect', 'approve', ...at);
     const other = await inProcess(...wait, '--expect', 'reject', ...at);
-    const none = await inProcess(...wait.with(4, 'unheard-of'), '--timeout-ms', '200ms', ...at);
-    const late = await inProcess(...wait.with(4, 'unheard-of'), '--timeout-ms', '60s', ...at, '--timeout', '300ms');
+    const none = await inProcess(...wait.with(4, 'unheard-of'), '--open-for', '200ms', ...at);
+    const late = await inProcess(...wait.with(4, 'unheard-of'), '--open-for', '60s', ...at, '--timeout', '300ms');
 
     expect(expected.code, expected.stderr).to.equal(0);
     expect(other).to.include({ code: 7 });

@@ -7,8 +7,6 @@ import { changeSchema } from '../../../src/contract/change.ts';
 import { shellDriver } from '../../../src/executor/drivers/shell.ts';
 import { createExecutor } from '../../../src/executor/executor.ts';
 import { startOf } from '../../../src/executor/process/process-list.ts';
-import { WorkerProcess } from '../../support/coding-tools/worker-process.ts';
-import { localNode } from '../../support/api/local-node.ts';
 import { run } from '../../support/processes/run.ts';
 import { json, until } from '../../support/polling.ts';
 import {
@@ -362,18 +360,15 @@ describe('agent run --worktree @slow', function () {
     expect(ids[0]).to.not.equal(ids[1]);
   });
 
-  it("doesn't start without a repository, a commit, its remote or state version 6", async () => {
-    const old = await localNode({}, undefined, 5);
+  it("doesn't start without a repository, a commit or its remote", async () => {
     shop.git(shop.root, 'init', 'empty');
 
     const refused = {
       'not a git repository': start(shop.root, 'true'),
       'has no commit': start(join(shop.root, 'empty'), 'true'),
       'the remote absent takes no push': start(shop.first, 'true', '--push', 'absent'),
-      'needs state version 6': new WorkerProcess(old.base, ['--worktree', '--exec', 'true'], { cwd: shop.first, env: shop.env }),
     };
     await Promise.all(Object.values(refused).map(({ exited }) => exited));
-    await old.stop();
 
     for (const [why, { log, child }] of Object.entries(refused)) {
       expect(log).to.contain(why).and.not.contain('registered');

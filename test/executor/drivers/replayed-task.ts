@@ -74,7 +74,7 @@ export class ReplayedTask {
       this.#due.add(callback);
       return () => void this.#due.delete(callback);
     };
-    const checkpoint = new Checkpoint(task, context, new Promise(() => {}));
+    const checkpoint = new Checkpoint(context, new Promise(() => {}));
     const host = { secrets: new SecretValues(env) } as Execution['host'];
     const execution: Partial<Execution> = {
       host,

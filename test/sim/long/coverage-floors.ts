@@ -59,7 +59,6 @@ const excused: Readonly<Record<string, readonly string[]>> = {
     "log the log's time is ahead",
     'log the snapshot is damaged',
   ],
-  'it needs a setting of 0.1.0, which config.test.ts gives': ['log the heartbeat is too long'],
   'it needs more than F liars': ['log two outcomes of one vote'],
   'floors.test.ts counts these': ['raft '],
 };

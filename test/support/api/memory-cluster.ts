@@ -27,8 +27,6 @@ export class MemoryNode {
   readonly url: string;
   /** Rejects every request with this code. */
   refusal: FailureCode | undefined;
-  /** Rejects the fields that state version 1 doesn't know. */
-  isEarlier = false;
   refusesBatches = false;
   /** Accepts requests and answers none, until this ends; it never carries out the writes. */
   isSilent = false;
@@ -241,7 +239,7 @@ export class MemoryCluster implements Surroundings {
           return;
         }
         if (node.refusesBatches && command.command.op === 'Batch') return done({ ok: false, failure: failure('too_large', 'no batch') });
-        const refusal = node.refusal ?? (node.isEarlier && isLater(command.command) ? 'upgrade_unfinished' : undefined);
+        const refusal = node.refusal;
         if (refusal !== undefined) return done({ ok: false, failure: failure(refusal, `${node.url} said so`) });
         const answer = (): void => done({ ok: true, value: this.apply(command) });
         if (this.bytesPerMs === Infinity) return answer();
@@ -389,9 +387,5 @@ export class MemoryCluster implements Surroundings {
     return [];
   }
 }
-
-/** True if release 0.1.0 lacks a field of the command. */
-const isLater = (command: Command): boolean =>
-  command.op === 'RegisterAgent' ? command.ahead !== undefined : 'generation' in command && command.generation !== undefined;
 
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

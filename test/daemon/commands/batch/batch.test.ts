@@ -87,11 +87,11 @@ describe('batches and their history @slow', () => {
     await quorate('batch submit idle --from - --id unwanted', 'one\ntwo');
 
     expect((await quorate('batch results verbs --state dead -o csv')).out).to.match(/^payload,state,.*\nbad,dead,.*\n$/);
-    expect(await json('batch results --batch verbs')).to.deep.equal(await json('task results --batch verbs'));
+    expect(await json('batch results verbs')).to.deep.equal(await json('task results --batch verbs'));
     expect(await json('batch retry verbs')).to.deep.equal({ retried: 1, refused: 0 });
     expect(await json('batch cancel unwanted')).to.deep.equal({ cancelled: 2, refused: 0 });
     for (const line of ['batch submit rows.csv', 'batch cancel --queue default', 'batch retry verbs --batch unwanted'])
-      expect((await quorate(line)).err, line).to.match(/name one (file|batch)/);
+      expect((await quorate(line)).err, line).to.match(/name one file|missing required argument|unknown option/);
   });
 
   it('have the output of all runs of an attempt, and of no other attempt', async () => {
