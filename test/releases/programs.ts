@@ -59,14 +59,14 @@ export const agentCalls: Program = async (run) => {
   await tasks.submit({ id: name, type: 'first', requires: [name], title: 'First' });
   const blocked = await tasks.submit({ type: 'second', requires: [name], after: [name] });
   const claimed = defined((await agents.claim(name, generation, { waitMs, types: ['first'] }))[0], 'a task is claimed');
-  const completed = await tasks.complete(name, claimed.fence, 7, { usage: { usd: 1 } });
+  const { id, state, index } = await tasks.complete(name, claimed.fence, 7, { usage: { usd: 1 } });
   const [next] = await agents.claim(name, generation, { waitMs });
   await kv.txn([{ key: `${name}/a`, value: 'v', ifVersion: 0 }]);
   const listed = [];
   for await (const { value } of kv.list(`${name}/`)) listed.push(value);
   return {
     values: [blocked.state, next?.after?.[0]?.result, listed],
-    shapes: { claimed, completed, left: await agents.deregister(name) },
+    shapes: { claimed, completed: { id, state, index }, left: (await agents.deregister(name)).index },
   };
 };
 
