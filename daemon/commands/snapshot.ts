@@ -1,6 +1,7 @@
 import { rm, stat } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { Genesis, HistoryContents, SnapshotContents } from '../../src/index.ts';
+import { floorVersion } from '../../src/state/versions.ts';
 import { isThere } from '../../src/storage/files.ts';
 import { port } from '../cli/arguments.ts';
 import { askedCell } from '../cli/cells.ts';
@@ -58,7 +59,9 @@ export function addSnapshotCommands(program: Command, context: Context): void {
       const description = await describe(file, contents, isBeside ? await download().catch(undo) : contents.history);
       printer.value(description, () => `saved ${file}\n${textOf(description)}`);
       if (isBeside) printer.note(`The history is in ${historyBeside(file)}. Keep the two files together`);
-      await report(session, { kind: 'copy', index: description.index, stateHash: description.stateHash });
+      // Below the floor, the log takes no report.
+      if (contents.stateVersion >= floorVersion)
+        await report(session, { kind: 'copy', index: description.index, stateHash: description.stateHash });
     });
 
   snapshot

@@ -8,6 +8,7 @@ import { finish } from '../upgrade/finish.ts';
 import { goBack, next, type NextFlags, type Permitted } from '../upgrade/next.ts';
 import { givenPermit, upgradeSchema } from '../upgrade/survey.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
+import { floorVersion } from '../../src/state/versions.ts';
 
 const withoutFlag = ['--without <names>', 'comma-separated names of dead members to ignore', list] as const;
 
@@ -22,7 +23,7 @@ export function addUpgradeCommands(program: Command, context: Context): void {
     .action(async (_flags: unknown, command: Command) => {
       const session = openSession(command, context);
       const answer = upgradeSchema.loose().parse(await session.http.request('GET', '/v1/upgrade'));
-      const permit = await givenPermit(session);
+      const permit = answer.version < floorVersion ? undefined : await givenPermit(session);
       show(session, { ...answer, permit: permit ?? null });
       if (permit !== undefined)
         session.printer.note(`${permit.node} has the permit to restart until ${new Date(permit.untilMs).toISOString()}.`);

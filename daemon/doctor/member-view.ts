@@ -1,5 +1,6 @@
 import { isDistrust, isTurnedAway } from '../../src/core/connect-errors.ts';
 import { certificateQuorum } from '../../src/placement/survey.ts';
+import { floorVersion } from '../../src/state/versions.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
 import { exitCodes, isInterruption } from '../cli/errors.ts';
 import { ApiError } from '../cli/http.ts';
@@ -116,11 +117,14 @@ const askEach = (asked: Status, session: Pick<Session, 'at' | 'atLearner'>, answ
     }),
   );
 
+/** Below the floor no node votes yet, which says nothing about its store. */
+export const isBarred = ({ status }: MemberView): boolean => status?.mayVote === false && status.stateVersion >= floorVersion;
+
 /** Names of the voters that can't take part in a vote, and the numbers of those that are left and needed. */
 export function turnoutOf(voters: readonly MemberView[]) {
   const heard = new Set(voters.flatMap(({ status }) => status?.partition.reachable ?? []));
   const down = voters.filter(({ name, status }) => status === undefined && !heard.has(name)).map(({ name }) => name);
-  const barred = voters.filter(({ status }) => status?.mayVote === false).map(({ name }) => name);
+  const barred = voters.filter(isBarred).map(({ name }) => name);
   return { down, barred, left: voters.length - down.length - barred.length, needed: certificateQuorum(voters.length) };
 }
 

@@ -6,7 +6,7 @@ import { exitCodes, tooFewVotersAdvice } from '../cli/errors.ts';
 import { Http } from '../cli/http.ts';
 import type { Session } from '../cli/session.ts';
 import { canChangeMembers, type Check } from './cluster-checks.ts';
-import { askStatus, type MemberView, refusalOf, turnoutOf } from './member-view.ts';
+import { askStatus, isBarred, type MemberView, refusalOf, turnoutOf } from './member-view.ts';
 
 /** A dishonest member may have any text as its address. */
 const hostOf = ({ http }: MemberView): string => (URL.canParse(http) ? new URL(http).hostname : http);
@@ -98,7 +98,7 @@ function operatorAdmins(views: readonly MemberView[]): readonly Check[] {
 /** Checks for what an attacker, or one lying member, could use. */
 export function securityChecks(views: readonly MemberView[], open: readonly string[], isUnguarded = false): readonly Check[] {
   const voters = views.filter(({ voter }) => voter);
-  const barred = voters.filter(({ status }) => status?.mayVote === false).map(({ name }) => name);
+  const barred = voters.filter(isBarred).map(({ name }) => name);
   const renewal =
     voters.length < 4 || isUnguarded
       ? newEpochAdvice(barred[0])

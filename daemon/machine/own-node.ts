@@ -143,13 +143,7 @@ export class OwnNode {
     const http = await this.asOperator();
     const body = { name, tokenSecret: randomBytes(32).toString('base64url') };
     await this.until(({ leader }) => leader !== null);
-    const create = (): Promise<unknown> => http.request('POST', '/v1/machines', { body });
-    const answer = await create().catch(async (error: unknown) => {
-      // The data of an earlier release.
-      if (!(error instanceof ApiError) || error.code !== 'upgrade_unfinished') throw error;
-      await http.request('POST', '/v1/upgrade');
-      return await create();
-    });
+    const answer = await http.request('POST', '/v1/machines', { body });
     // After a recovery, the node is in a new cluster.
     await writeDurably(this.#files.genesis, await readSettings(resolve(this.#files.node, (await this.keys()).genesis)));
     await writeDurably(this.#files.token, `${machineTokenAnswer.parse(answer).token}\n`);

@@ -9,6 +9,7 @@ import { type Addresses, isWildcard } from './addresses.ts';
 import type { NodeSettings } from './config.ts';
 import { interfaceAddresses, machineAddresses, sourceAddress } from './machine-addresses.ts';
 import { type AskRoster, isTwinAt } from './roster.ts';
+import { floorVersion } from '../../src/state/versions.ts';
 
 /** File in the data directory with the latest addresses at which the members have known this node, one on each line. */
 const ownFile = 'addresses';
@@ -55,12 +56,12 @@ export class Announcer {
 
   async #look(signal: AbortSignal): Promise<void> {
     const { node, ask, logger } = this.#parts;
-    const { nodeId, members, partition, leader, isCatchingUp } = node.service.status();
+    const { nodeId, members, partition, leader, isCatchingUp, stateVersion } = node.service.status();
     const known = members.find((member) => member.nodeId === nodeId);
     if (known === undefined) return;
     const others = members.filter((member) => member !== known);
     const { http, peer } = await this.#choose(known, await this.#whereabouts(others, partition.reachable));
-    if (leader === null || isCatchingUp === true) return;
+    if (leader === null || isCatchingUp === true || stateVersion < floorVersion) return;
     if (http === known.http && peer === known.peer) return;
     // Two copies of one node would keep taking the address from each other.
     if (await isTwinAt(known.http, nodeId, node, ask, signal)) return;

@@ -1,4 +1,5 @@
 import { roundKey } from '../../src/core/permit.ts';
+import { floorVersion } from '../../src/state/versions.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import type { Session } from '../cli/session.ts';
 import { audit, checkNames, isMissing, type Seen, type Survey, survey, upgradeSchema } from './survey.ts';
@@ -24,6 +25,7 @@ export async function finish(session: Session, without: readonly string[] | unde
  */
 async function removeOld(session: Session, without: readonly string[], force: boolean): Promise<Seen | undefined> {
   const { version, members } = upgradeSchema.parse(await session.http.request('GET', '/v1/upgrade'));
+  if (version < floorVersion) return undefined;
   if (!members.some(({ knows }) => knows === version) || !members.some(({ knows }) => knows > version)) return undefined;
   const found = await survey(session);
   checkNames(

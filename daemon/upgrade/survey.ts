@@ -146,7 +146,7 @@ export function checkNames({ members }: Picture, names: readonly string[]): void
     throw new CliError(exitCodes.notFound, `there is no member ${unknown}`, '`quorate member list` shows the members');
 }
 
-/** The members' figures. Builds before state version 5 tell none, nor does a learner that gets no token. */
+/** The members' figures. A learner that gets no token tells none. */
 export async function vitalsOf({ members }: Survey): Promise<readonly Vitals[]> {
   const told = await Promise.all(
     members.map(async ({ name, http }) => {

@@ -43,7 +43,6 @@ const factsOf = ({ self, matrix, split }: Node): HealFacts => ({
   part: () => emptyPart,
   class: split.class,
   sides: split.sides,
-  mayTellSide: true,
   detectedMs: 0,
   unixMs: nowMs,
 });

@@ -1,10 +1,10 @@
 import { taskId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
-import { versionWith } from '../../src/core/state-rules.ts';
 import { overlapsOf } from '../../src/history/stretches.ts';
 import type { Assembly } from '../../src/node/assembly.ts';
 import { members } from '../../src/raft/configuration.ts';
 import { submissionOf } from '../../src/state/submission.ts';
+import { floorVersion } from '../../src/state/versions.ts';
 import { promiseOf } from '../../src/storage/routine.ts';
 import type { HistoryRecord } from '../../src/tasks/history-records.ts';
 import { HistoryIsOfTheLog, HistoryKeepsPace } from '../invariants/history.ts';
@@ -125,7 +125,7 @@ export class HistoryChecker {
   /** Checks the history of a cluster that has healed. */
   end(): void {
     const leader = leaderOf(this.#world);
-    if (this.#hasLiars || leader === undefined || leader.state.version < versionWith.history) return;
+    if (this.#hasLiars || leader === undefined || leader.state.version < floorVersion) return;
     const machines = this.#world.machines.filter(({ id }) => members(leader.raft.configuration).includes(id));
     for (const { historyDisk } of machines) historyDisk.mend();
     this.#await('history-heals', () => lackIn(machines.flatMap(servingNode)));

@@ -161,8 +161,8 @@ async function takeNewTask(service: NodeService, { highestFence }: Aftermath): P
   const name = 'restored';
   const agent = agentId(name);
   // The old queues may be paused.
-  const queue = service.state().version < 3 ? undefined : name;
-  if (queue !== undefined) await service.submit({ op: 'PutQueue', queue, patch: '{}', paused: false, who: undefined, reason: undefined });
+  const queue = name;
+  await service.submit({ op: 'PutQueue', queue, patch: '{}', paused: false, who: undefined, reason: undefined });
   await service.submit(submissionOf(taskId(name), { type: name, payload: name, requires: [name], queue }, () => name));
   const usual = { swarms: [], concurrency: 1, weight: 1, labels: {}, ttlMs: 3000, role: undefined, group: undefined, node: 'n1' };
   const registered = await service.submit({ op: 'RegisterAgent', agent, capabilities: [name], ...usual });

@@ -1,6 +1,5 @@
 import { defined } from '../../src/core/assert.ts';
 import type { Answer } from '../../src/core/errors.ts';
-import { versionWith } from '../../src/core/state-rules.ts';
 import { byText } from '../../src/core/text-order.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { resultsIn } from '../../src/state/batch-results.ts';
@@ -13,10 +12,10 @@ export interface SimulatedWrite extends Joinable {
 
 const timeoutMs = 2000;
 
-/** Submits the writes of different clients, which may come in any order, in as few commands as the node knows. */
-export function submitTogether({ requests, state }: Replica, writes: readonly SimulatedWrite[]): void {
+/** Submits the writes of different clients, which may come in any order, in as few commands as possible. */
+export function submitTogether({ requests }: Replica, writes: readonly SimulatedWrite[]): void {
   const sorted = writes.toSorted((a, b) => byText(kindOf(a), kindOf(b)));
-  for (const group of state.version < versionWith.batches ? writes.map((write) => [write]) : joinedCalls(sorted)) {
+  for (const group of joinedCalls(sorted)) {
     const [only] = group;
     if (only !== undefined && group.length === 1) {
       requests.submit(only.command, only.idempotencyKey, timeoutMs, only.done);

@@ -1,6 +1,5 @@
 import type { HeldLock } from '../../src/client/calls/hold-lock.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { versionWith } from '../../src/core/state-rules.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Plan } from '../plan/plan.ts';
@@ -15,8 +14,6 @@ export interface LockUserPorts extends Pick<UserPorts, 'pause' | 'fail'> {
   readonly below: (bound: number) => number;
   /** True in a world without faults. Then these users have none of their own, and must never lose a lock. */
   readonly isCalm: boolean;
-  /** The highest at any node that is up. */
-  readonly stateVersion: () => number;
   /** A node at random; undefined if that one is down. */
   readonly anyNode: () => Pick<NodeService, 'submit'> | undefined;
 }
@@ -82,7 +79,6 @@ export class LockUsers {
     const { clientOf, pause, below } = this.#ports;
     const client = clientOf({});
     for (await pause(below(2000)); !this.#stop.signal.aborted; await pause(below(3000))) {
-      if (!this.#isUpgraded) continue;
       const lock = below(2) === 0 ? 'mutex' : 'pool';
       if (below(2) === 0) void client.locks.break(lock).catch(refusalOf);
       else void this.#revokeTicket(lock).catch(refusalOf);
@@ -119,7 +115,7 @@ export class LockUsers {
       this.#calls.add(call);
       if (!isCalm && below(4) === 0) void pause(below(1000)).then(() => this.#disturb(user, lock));
       const options = { slots: slotsOf[lock], ttlMs: user.ttlMs, waitMs, owner: user.name, signal };
-      const holdMs = !isCalm && this.#isUpgraded && below(8) === 0 ? 1 + below(1500) : undefined;
+      const holdMs = !isCalm && below(8) === 0 ? 1 + below(1500) : undefined;
       const why = await user.client.tickets
         .hold(lock, options, (held) => this.#work(call, held), { ...noWatchdog, holdMs })
         .catch(refusalOf);
@@ -166,11 +162,6 @@ export class LockUsers {
   #check(holds: boolean, invariant: string, otherwise: string): void {
     evaluated(invariant);
     if (!holds) this.#ports.fail(new Violation(invariant, otherwise));
-  }
-
-  /** Before that, a node may be of an earlier build, to which this build's routes would hand what it can't encode. */
-  get #isUpgraded(): boolean {
-    return this.#ports.stateVersion() >= versionWith.brokenLocks;
   }
 
   get #nowMs(): number {

@@ -191,7 +191,6 @@ export class People {
       fail: (violation: Violation) => this.#fail(violation),
       below: (bound: number) => this.#below(bound),
       isCalm: this.#parts.isCalm,
-      stateVersion: () => Math.max(...this.#allNodes().map((node) => this.#parts.apiOf(node)?.service.state().version ?? 0)),
       anyNode: () => this.#parts.apiOf(this.#below(this.#parts.nodes))?.service,
     };
     return new LockUsers(ports, plan);

@@ -57,7 +57,7 @@ export class SessionClients {
     if (replica === undefined) return;
     const kind = connection.below(16);
     // Nodes of earlier releases would refuse a write, and must refuse a renewal.
-    if (replica.state.version < 5 || (held.mayExist && kind > 5)) this.#touch(replica, held);
+    if (held.mayExist && kind > 5) this.#touch(replica, held);
     else if (kind === 0) connection.submit(replica, { op: 'DeleteKey', key: held.key, ifVersion: undefined }, () => {});
     else this.#put(replica, held);
   }
@@ -75,7 +75,7 @@ export class SessionClients {
     const [{ key, version }, [sessions], sentUs] = [held, this.#checks, this.#ports.queue.nowUs];
     this.#connection.ask<KeyLife>(
       replica,
-      (done) => replica.requests.timeToLive(key, true, timeoutMs, done),
+      (done) => replica.requests.ask({ kind: 'ttl', key, renews: true }, timeoutMs, done),
       (answer) => {
         if (!answer.ok && answer.failure.code !== 'not_found') return;
         held.mayExist = answer.ok;

@@ -5,7 +5,6 @@ import type { StepRun } from '../../src/client/worker/step-context.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
 import { QuorateError } from '../../src/core/errors.ts';
 import { type AgentId, agentId } from '../../src/core/ids.ts';
-import { versionWith } from '../../src/core/state-rules.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { StepsHold } from '../invariants/steps/all.ts';
 import type { StepState } from '../model/step-model.ts';
@@ -30,8 +29,6 @@ interface StepWorkerPorts extends Pick<UserPorts, 'call' | 'pause'> {
 }
 
 const [maxOpen, ttlMs] = [6, 3000];
-/** Orders that are submitted before the upgrade. They fail, and more would open breakers. */
-const maxEarly = 2;
 
 const taskOf = (type: 'order' | 'offer' | 'release'): TaskSubmission => ({
   type,
@@ -61,30 +58,21 @@ export class StepWorkers {
     return [...this.#ports.steps.stepModel.live].filter(({ last: { type } }) => type === 'order' || type === 'offer' || type === 'release');
   }
 
-  get #hasSteps(): boolean {
-    return this.#ports.steps.version >= versionWith.steps;
-  }
-
-  get #hasStepRetries(): boolean {
-    return this.#ports.steps.version >= versionWith.stepRetries;
-  }
-
   async #serve({ tasks }: QuorateClient): Promise<never> {
     const { steps, below, pause, call, isOpen } = this.#ports;
     for (; ; await pause(100 + below(300))) {
       // The task may have moved on when these arrive.
       const calls: Promise<unknown>[] = [];
-      for (const { id, wait, payer, isOverBudget, inbox, link } of this.#hasSteps ? this.open : []) {
+      for (const { id, wait, payer, isOverBudget, inbox, link } of this.open) {
         if (link === undefined && inbox.length < 2 && below(wait?.kind === 'signal' ? 2 : 8) === 0)
           calls.push(tasks.signal(id, 'packed', id));
         const usd = (payer?.accounts.get('usd')?.spent ?? 0) / 1e6 + 3;
         if (payer !== undefined && isOverBudget) calls.push(tasks.setBudget(payer.id, { usd }));
       }
-      if (isOpen() && this.open.length < maxOpen && (this.#hasSteps || this.#submitted < maxEarly)) {
+      if (isOpen() && this.open.length < maxOpen) {
         const old = steps.stepModel.of(`order-${this.#submitted - below(8)}`);
-        const terms = this.#hasSteps ? { budget: { usd: 1 + below(8) } } : { maxAttempts: 1 };
-        const submit = () => tasks.submit({ ...taskOf('order'), id: `order-${++this.#submitted}`, ...terms });
-        const isRetry = old?.last.state === 'dead' && this.#hasSteps;
+        const submit = () => tasks.submit({ ...taskOf('order'), id: `order-${++this.#submitted}`, budget: { usd: 1 + below(8) } });
+        const isRetry = old?.last.state === 'dead';
         calls.push(isRetry ? tasks.retry(old.id, { from: old.steps[below(8)]?.name }) : call('submit an order', submit));
       }
       await Promise.all(calls.map((each) => each.catch(refusalOf)));
@@ -100,7 +88,7 @@ export class StepWorkers {
     worker.onTask('order', (task, context) => this.#order(task.id, context, stepOf(task.id, context)));
     worker.onTask('offer', async (task, context) => {
       // The loser of a race is cancelled.
-      if (this.#hasStepRetries) await context.onCancel('Release the offer', taskOf('release'));
+      await context.onCancel('Release the offer', taskOf('release'));
       await stepOf(task.id, context)('price');
       return task.id;
     });
@@ -111,7 +99,7 @@ export class StepWorkers {
   /** It draws its options again in each run, because handlers needn't be deterministic. */
   async #order(id: string, context: TaskContext, step: (name: string) => Promise<void>): Promise<void> {
     const { below } = this.#ports;
-    if (this.#hasSteps) this.#watch(this.#readElsewhere(id, context.fence));
+    this.#watch(this.#readElsewhere(id, context.fence));
     await Promise.all([step('charge'), step('reserve')]);
     if (context.saved === undefined) await context.save(id);
     await context.sleep('cool-off', below(500));
@@ -125,10 +113,9 @@ export class StepWorkers {
 
   async #step(id: string, { step, fence }: TaskContext, name: string, disturb: () => void): Promise<void> {
     const { steps, below, pause } = this.#ports;
-    const options = name === 'reserve' && this.#hasStepRetries ? { attempts: 4, backoff: 20 } : undefined;
+    const options = name === 'reserve' ? { attempts: 4, backoff: 20 } : undefined;
     const run = async ({ key, attempt, spend }: StepRun): Promise<string> => {
       this.#check(() => steps.holders.onAttempt(fence, name, attempt));
-      this.#check(() => hold(this.#hasSteps, 'steps-can-be-saved', () => `step ${name} of ${id} runs before the upgrade`));
       this.#check(() => steps.holders.onRun(fence, name, key));
       await pause(below(200));
       spend({ usd: 1 });

@@ -13,7 +13,6 @@ import { ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
 import { createSealer } from '../../src/wire/gossip-batch.ts';
 import { encodePartitionFrame } from '../../src/wire/partition.ts';
 import { placesOf } from '../../src/wire/adverts.ts';
-import { newestVersion } from '../../src/state/versions.ts';
 import { EventQueue } from '../event-queue.ts';
 import { clusterTag, encodeMessage, type GossipListener, GossipProcess } from './gossip-process.ts';
 import { LightSeals } from './light-seals.ts';
@@ -288,7 +287,6 @@ function viewOf({ members }: LargeNode): PartitionView {
     leases: () => [],
     hold: () => undefined,
     appliedIndex: 1,
-    stateVersion: newestVersion,
     snapshots: 0,
     lateResults: 0,
     votes: { open: 0, decided: 0, noConsensus: 0 },

@@ -27,8 +27,8 @@ export function checkPlan(plan: Plan): void {
   // The store in memory has no data at rest, and reads nothing.
   const ofDisk = steps.find(({ action }) => action.kind === 'rot' || action.kind === 'unreadable');
   if (ofDisk !== undefined && plan.storage !== 'level') throw new ScenarioError(`${ofDisk.action.kind} needs the line: storage level`);
-  if (plan.cells !== undefined && (plan.clients.people + plan.clients.deciders > 0 || (plan.stateVersion ?? plan.release ?? 5) < 5))
-    throw new ScenarioError('cells have users of their own, and need state version 5: leave out people, deciders, state and release');
+  if (plan.cells !== undefined && plan.clients.people + plan.clients.deciders > 0)
+    throw new ScenarioError('cells have users of their own: leave out people and deciders');
   const adminAction = steps.find(({ action }) => isAdminAction(action));
   if (adminAction !== undefined && (plan.cells !== undefined || steps.some(({ action }) => action.kind === 'betray')))
     throw new ScenarioError(`${adminAction.action.kind} needs one agreed log: leave out cells and betray`);
@@ -38,8 +38,6 @@ export function checkPlan(plan: Plan): void {
     throw new ScenarioError('machines needs a name for each node, and a world without members, deciders, regions and cells');
   checkPeople(plan);
   checkRivals(plan);
-  if ((plan.clients.tenants ?? 0) > 0 && plan.stateVersion === 1)
-    throw new ScenarioError('tenants need state version 2 or later, or their agents are not registered');
   if ((plan.stateVersion ?? 0) > (plan.release ?? newestVersion))
     throw new ScenarioError(`release ${plan.release} doesn't know state version ${plan.stateVersion}`);
 }

@@ -1,6 +1,6 @@
 import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import { SeededRandom } from '../../src/core/random.ts';
-import { newestVersion } from '../../src/state/versions.ts';
+import { floorVersion, newestVersion } from '../../src/state/versions.ts';
 import { type Action, limitsOfPeople, type Plan, type Step } from './plan.ts';
 
 export type Below = (bound: number) => number;
@@ -81,11 +81,10 @@ function withCopies(plan: Plan, below: Below): Plan {
   return { ...plan, steps: [...plan.steps, ...steps] };
 }
 
-/** All nodes begin as an earlier release, and most get this one. An operator asks to finish, mostly too soon. */
+/** All nodes begin as the previous release, and most get this one. An operator asks to finish, mostly too soon. */
 function withReleases(plan: Plan, below: Below): Plan {
   if (below(8) > 0) return plan;
   const { nodes, faultyMs } = plan;
-  const release = 2 + below(newestVersion - 2);
   const soon = (): number => below(Math.ceil(0.7 * faultyMs));
   const installs = Array.from({ length: nodes }, (_, node): Step => {
     return { atMs: soon(), forMs: 10 + below(1000), action: { kind: 'install', who: [node], release: newestVersion } };
@@ -93,9 +92,9 @@ function withReleases(plan: Plan, below: Below): Plan {
   const upgrade: Step = { atMs: soon(), forMs: 0, action: { kind: 'upgrade', who: [below(nodes)] } };
   return {
     ...plan,
-    release,
-    stateVersion: release,
-    steps: [...plan.steps, ...installs, ...wayBack(installs[0], upgrade, release, below), upgrade],
+    release: floorVersion,
+    stateVersion: floorVersion,
+    steps: [...plan.steps, ...installs, ...wayBack(installs[0], upgrade, floorVersion, below), upgrade],
   };
 }
 

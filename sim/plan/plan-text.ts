@@ -1,5 +1,5 @@
 import { defaultPolicy } from '../../src/placement/policy.ts';
-import { newestVersion } from '../../src/state/versions.ts';
+import { floorVersion, newestVersion } from '../../src/state/versions.ts';
 import { checkPlan, targetsOf } from './check-plan.ts';
 import { formatClients, readClients } from './clients-text.ts';
 import { isTarget, LineReader, ScenarioError } from './line-reader.ts';
@@ -371,7 +371,7 @@ function readExpectation(r: LineReader, faultyMs: number): Expectation {
 }
 
 function readMachines(word: string, r: LineReader): Partial<Plan> {
-  if (word === 'release') return { release: Math.round(r.number('', 2, newestVersion)) };
+  if (word === 'release') return { release: Math.round(r.number('', floorVersion, newestVersion)) };
   if (word === 'limits') return { limits: readLimits(r) };
   if (word !== 'work') return r.fail(`unknown word ${word.slice(0, 80)}`);
   const more = (unit: string, max: number): number => (r.maybe('+') ? r.number(unit, 0, max) : 0);
@@ -455,7 +455,7 @@ function readAction(r: LineReader): Action {
     case 'join':
       return { kind, who: r.targets(), afterMs: r.maybe('after') ? r.duration() : 0 };
     case 'install': {
-      const release = Math.round(r.number('', 2, newestVersion));
+      const release = Math.round(r.number('', floorVersion, newestVersion));
       r.expect('on');
       return { kind, release, who: r.targets() };
     }

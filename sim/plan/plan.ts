@@ -367,7 +367,7 @@ export interface Plan {
   readonly timeouts?: Timeouts;
   readonly links?: readonly LinkDelay[];
   readonly regions?: Regions;
-  /** Autopilot acts with these times, as soon as the state version knows it. By default it only advises. */
+  /** Autopilot acts with these times. By default it only advises. */
   readonly autopilot?: { readonly replaceAfterMs: number; readonly stableForMs: number };
   /** Names of the first nodes, for people. */
   readonly names?: readonly string[];

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { codeOf } from '../../src/core/errors.ts';
+import { floorVersion } from '../../src/state/versions.ts';
 import { drawLinksPlan } from './draw-links.ts';
 import { drawAttackedPlan, drawBarePlan, drawBetrayedPlan, drawPlan } from './draw-plan.ts';
 import { drawRandomPlan } from './draw-random.ts';
@@ -22,12 +23,30 @@ const bare = (title: string, storage: Plan['storage']): Scenario => ({
   plan: (seed, nodes, faultyMs) => drawBarePlan(seed, nodes ?? (seed % 2 === 0 ? 3 : 5), faultyMs ?? 10_000, storage),
 });
 
+/** The seed chooses the state version, so that consecutive seeds open each one below the floor. */
+const belowTheFloor = (seed: number): string => `
+nodes 3
+seconds 8
+state ${1 + (seed % (floorVersion - 1))}
+exact faults
+clients writers 1 readers 1 agents 1 deciders 0 people 1
+at 0s for 3s crash n3
+at 5s for 1s crash leader`;
+
 /** `random`, which draws all its faults from the seed, and every text in `sim/scenarios`. */
 export const scenarios: ReadonlyMap<string, Scenario> = new Map<string, Scenario>([
   ['random', { title: 'faults of every kind, drawn from the seed', plan: drawRandomPlan }],
   ['bare-raft', bare('drawn faults for Raft alone, without tasks, watch and gossip; cheap runs', 'memory')],
   ['bare-store', bare('the same with the production store on simulated disks', 'level')],
   ['broken-links', { title: 'drawn networks that last until every node must report them rightly; cheap runs', plan: drawLinksPlan }],
+  [
+    'below-the-floor',
+    {
+      title: 'a log of an old state version serves no one until its last voter is back, and then rises to the floor',
+      plan: (seed: number, nodes: number | undefined, faultyMs: number | undefined) =>
+        scenarioOf(belowTheFloor(seed)).plan(seed, nodes, faultyMs),
+    },
+  ],
   [
     'attackers',
     {

@@ -8,6 +8,7 @@ import { changeConfiguration, isJoint, members } from '../../src/raft/configurat
 import { decodeConfigurationChange } from '../../src/raft/configuration-change.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { Replica } from '../../src/replica/replica.ts';
+import { floorVersion } from '../../src/state/versions.ts';
 import type { SaveBatch } from '../../src/storage/store.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Invariant, NodeView } from '../invariants/invariant.ts';
@@ -75,7 +76,7 @@ export class AutopilotChecker implements Invariant {
   #turnOn(times: Omit<Policy, 'mode'>): void {
     const leader = this.#leader?.replica;
     if (leader?.state.placement.autopilot !== undefined) return;
-    if (leader !== undefined && leader.state.version >= 5)
+    if (leader !== undefined && leader.state.version >= floorVersion)
       leader.requests.submit({ op: 'PutAutopilot', mode: 'act', ...times }, undefined, undefined, () => {});
     this.#world.queue.after(5 * lookUs, () => this.#turnOn(times));
   }
@@ -162,7 +163,8 @@ export class AutopilotChecker implements Invariant {
   due(core: readonly number[]): string | undefined {
     const leader = this.#leader;
     const replica = leader?.replica;
-    if (leader === undefined || replica === undefined || replica.state.version < 5 || !this.#world.attackers.isIdle) return undefined;
+    if (leader === undefined || replica === undefined || replica.state.version < floorVersion || !this.#world.attackers.isIdle)
+      return undefined;
     const { configuration } = replica.raft;
     const { voters, learners } = configuration;
     const isUp = (node: NodeId): boolean => core.includes(this.#machineOf(node).index);

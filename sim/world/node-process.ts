@@ -11,7 +11,7 @@ import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { NodeKeys } from '../../src/replica/audit/log-head.ts';
 import type { Guard } from '../../src/replica/guarded/guard.ts';
-import { type ReplicaOptions, ticksPerHeartbeat } from '../../src/replica/replica-options.ts';
+import { type ReplicaOptions } from '../../src/replica/replica-options.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import type { SmallFiles, Start } from '../../src/storage/start-files.ts';
 import { HttpApi } from '../clients/http-api.ts';
@@ -25,7 +25,7 @@ import { placeOf } from '../plan/regions.ts';
 import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { bugIn } from '../violation.ts';
-import { type Build, buildOf, ownBuild, refuseLaterCalls } from './build.ts';
+import { type Build, buildOf, ownBuild } from './build.ts';
 import { historyLimitsOf } from './history-limits.ts';
 import { simulatedKeys } from './simulated-keys.ts';
 import { VirtualConnections } from './virtual-connections.ts';
@@ -193,16 +193,6 @@ function optionsOf({ index, id, settings, guard, roster, boot, lastBoot, release
  * The production `Assembly` on a simulated machine, from one start of its process to its end. It only supplies the
  * ports, and tells the observer what happens.
  */
-/** Up to release 1.3.0, the assembly has no timer, and its owner calls `tick`. */
-const hasOwnTimer = (node: object): boolean => 'ticker' in node;
-
-function tickEarlierBuild(node: object, { settings, everyTick, onTick }: ProcessParts): void {
-  everyTick(settings.heartbeatMs / ticksPerHeartbeat, (lateMs) => {
-    Object(node).tick(lateMs);
-    onTick(lateMs);
-  });
-}
-
 export class NodeProcess {
   readonly node: Assembly;
   readonly connections: VirtualConnections;
@@ -270,7 +260,6 @@ export class NodeProcess {
       { stored, votes, state },
     );
     this.node = node;
-    refuseLaterCalls(node.service);
     checked?.watch(node.replica);
     this.api = { service: node.service, timers, http: new HttpApi(node.service) };
     ownObserver?.assembled(node.replica, clock);
@@ -287,7 +276,6 @@ export class NodeProcess {
     });
     node.connect(this.connections);
     node.start();
-    if (!hasOwnTimer(node)) tickEarlierBuild(node, parts);
   }
 
   /** Called when a peer is within reach. Returns true once the node has counted this start, and so may connect. */

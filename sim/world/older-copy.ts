@@ -1,5 +1,4 @@
 import { hold } from '../violation.ts';
-import { knownAdvert } from './build.ts';
 import type { NodeProcess } from './node-process.ts';
 
 /** With fewer voters, a node keeps its older store, because no other could repair it. */
@@ -24,7 +23,7 @@ export class OlderCopy {
   mayMeet(own: NodeProcess, other: NodeProcess): boolean {
     const { id } = own.node.replica;
     const { partition, peers } = other.node;
-    const isLater = (knownAdvert(partition.protocol, id)?.boot ?? 0) > own.lastBoot;
+    const isLater = (partition.protocol.advert(id)?.advert.boot ?? 0) > own.lastBoot;
     return isLater && this.#witnesses.has(other) && peers.dialable().some(({ nodeId }) => nodeId === id);
   }
 

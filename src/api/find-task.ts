@@ -1,6 +1,5 @@
 import { failure, QuorateError } from '../core/errors.ts';
 import { taskId } from '../core/ids.ts';
-import { versionWith } from '../core/state-rules.ts';
 import type { Gap } from '../history/queries.ts';
 import type { NodeService, TokenBounds } from '../node/service.ts';
 import type { HistoryRecord } from '../tasks/history-records.ts';
@@ -21,10 +20,10 @@ const tellsFate = ({ kind }: HistoryRecord): boolean => kind === 'end' || kind =
 
 /** The newest task with this id: from the state, or else from the history. @throws QuorateError `unknown_task` */
 export async function findTask(node: TaskFinder, id: string, bounds: TokenBounds): Promise<FoundTask> {
-  const { tasks, history, version } = node.state();
+  const { tasks, history } = node.state();
   const task = tasks.get(taskId(id));
   if (task !== undefined) return { task, isArchived: false, gaps: [] };
-  if (version < versionWith.history || history.to === history.from) throw absenceOfTask(node, id, []);
+  if (history.to === history.from) throw absenceOfTask(node, id, []);
   const found: HistoryRecord[] = [];
   const takeOne = (record: HistoryRecord): 'stop' => {
     found.push(record);

@@ -1,15 +1,13 @@
 import { defined } from '../core/assert.ts';
 import { QuorateError } from '../core/errors.ts';
-import { versionWith } from '../core/state-rules.ts';
 import { resultsIn } from '../state/batch-results.ts';
 import { batchOfCalls, type Joinable, joinedCalls, maySucceedSingly } from '../state/joining.ts';
 import type { CommandResult } from '../state/results.ts';
 import type { Submit } from './route.ts';
 
-/** Does what `submit` does for each call, in as few commands as the state version allows. */
-export function submitJoined(submit: Submit, calls: readonly Joinable[], version: number): readonly Promise<CommandResult>[] {
+/** Does what `submit` does for each call, in as few commands as possible. */
+export function submitJoined(submit: Submit, calls: readonly Joinable[]): readonly Promise<CommandResult>[] {
   const singly = ({ command, idempotencyKey }: Joinable): Promise<CommandResult> => submit(command, idempotencyKey);
-  if (version < versionWith.batches) return calls.map(singly);
   return joinedCalls(calls).flatMap((group) => {
     if (group.length === 1) return group.map(singly);
     const answer = resultsOfGroup(submit, group);

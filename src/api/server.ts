@@ -11,6 +11,7 @@ import type { NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
 import type { Promotion } from '../verify/promotion.ts';
 import { A2aError } from './a2a/rpc-error.ts';
+import { awaitsFloor, reachFloor } from './below-floor.ts';
 import { batchRoutes } from './routes/batches.ts';
 import { changeRoutes } from './routes/changes.ts';
 import { invitationRoutes } from './routes/invitations.ts';
@@ -419,6 +420,7 @@ async function serve(
   { node, open, turn, client, firstAnswers, caller, fetch }: Served,
 ): Promise<unknown> {
   const signal = open.signalOf(reply.raw, each.isWait);
+  if (awaitsFloor(node, each.path)) await reachFloor(node, signal);
   if (each.path === '/v1/agents/:id/claims') closeIfUnread(reply.raw);
   const header = (name: string): string | undefined => {
     const value = request.headers[name];

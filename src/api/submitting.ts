@@ -7,7 +7,6 @@ import { drawnId, hashedPart } from '../core/cell.ts';
 import { defined } from '../core/assert.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
 import { type TaskId, taskId } from '../core/ids.ts';
-import { versionWith } from '../core/state-rules.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import { dayMs, maxDelayMs, maxPayloadLength } from '../state/bounds.ts';
 import type { CommandOf, SingleCommand } from '../state/commands.ts';
@@ -41,7 +40,7 @@ export async function submitOne(
   turn: () => Promise<void>,
 ): Promise<AnswerTo<{ 200: typeof taskChangeAnswer; 201: typeof taskChangeAnswer }>> {
   const { node, key } = submitter;
-  const command = withContext(submitter, submissionFor(node, body, key));
+  const command = withContext(submitter.header, submissionFor(node, body, key));
   const { index, value } = resultOf(await submitCall(submitter, body.id, { command, idempotencyKey: key }));
   const { task: id, state, created } = value.kind === 'task' ? value : { task: command.task, state: 'pending' as const, created: true };
   const headers = { ...indexHeader(index), ...fillHeader(node, [id]) };
@@ -68,14 +67,14 @@ export async function submitMany(submitter: Submitter, bodies: readonly TaskRequ
   const groups = new Map<number, SubmitTask[]>(ties.map((first) => [first, []]));
   for (const [i, command] of commands.entries()) groups.get(ties[i] ?? i)?.push(command);
   const calls = [...groups].map(([first, tasks]) => {
-    const commandWith = (header: Submitter['header']) => commandFor(tasks.map((task) => inBatch(withContext({ node, header }, task))));
+    const commandWith = (header: Submitter['header']) => commandFor(tasks.map((task) => inBatch(withContext(header, task))));
     const call = { first, command: commandWith(submitter.header), idempotencyKey: keyOf(first) };
     // Tied tasks can't be split, and each of them has its own copy of the headers.
     return tasks.length === 1 || fitsLog(call, submitter.by)
       ? call
       : { ...call, command: commandWith(withoutSpareHeaders(submitter.header)) };
   });
-  const firstTries = submitJoined(submitter.submit, calls, node.state().version);
+  const firstTries = submitJoined(submitter.submit, calls);
   const sent = new Map(
     calls.map((call, at) => [call.first, submitCall(submitter, bodies[call.first]?.id, call, firstTries[at]).catch(withoutIndex)]),
   );
@@ -111,13 +110,11 @@ export async function submitMany(submitter: Submitter, bodies: readonly TaskRequ
 }
 
 /** Adds the facts in a request's headers. They are no part of the digest, so a repeat at a later commit is the same. */
-export function withContext(submitter: Pick<Submitter, 'node' | 'header'>, command: SubmitTask): SubmitTask {
-  const trace = traceOptionsOf(submitter.header, submitter.node.state().version, command.options);
+export function withContext(header: Submitter['header'], command: SubmitTask): SubmitTask {
+  const trace = traceOptionsOf(header, command.options);
   const traced = trace === undefined ? command : { ...command, options: { ...command.options, ...trace } };
-  const source = sourceOfRequest(submitter.header);
-  return source === undefined || submitter.node.state().version < versionWith.sources
-    ? traced
-    : { ...traced, options: { ...traced.options, source } };
+  const source = sourceOfRequest(header);
+  return source === undefined ? traced : { ...traced, options: { ...traced.options, source } };
 }
 
 /**
@@ -126,7 +123,7 @@ export function withContext(submitter: Pick<Submitter, 'node' | 'header'>, comma
  */
 function batchNamer({ node, header }: Submitter): (command: SubmitTask) => SubmitTask {
   const batch = header('quorate-batch');
-  if (batch === undefined || node.state().version < versionWith.rows) return (command) => command;
+  if (batch === undefined) return (command) => command;
   const named = { batch: parsePart(requestParts.taskName, batch, 'header Quorate-Batch') };
   return (command) =>
     node.cells !== undefined && hashedPart(command.task) !== hashedPart(batch)
@@ -219,10 +216,7 @@ export function submissionFor(
   if (body.prompt !== undefined) checkTemplate(body.prompt, columnsOfPayload(body.payload));
   const made = key === undefined ? randomUUID().replaceAll('-', '') : sha256(`task ${key}`).slice(0, 32);
   const id = body.id ?? (node.cells === undefined ? made : drawnId(made, node.cells, body.after));
-  const command =
-    body.startAt === undefined ? submissionOf(taskId(id), body, sha256) : datedSubmission(node, taskId(id), body, body.startAt);
-  // Without queues, no default can differ.
-  return node.state().version < versionWith.queues ? { ...command, own: undefined } : command;
+  return body.startAt === undefined ? submissionOf(taskId(id), body, sha256) : datedSubmission(node, taskId(id), body, body.startAt);
 }
 
 /** How long ago a start may be: people name it by the minute, and clocks differ. */

@@ -1,30 +1,29 @@
 import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
-import { versionWith } from '../core/state-rules.ts';
 import { validTraceparent } from '../core/traceparent.ts';
 import { fittingTracestate } from '../core/tracestate.ts';
 import { maxNameLength } from '../state/bounds.ts';
 import type { TaskOptions } from '../tasks/task-options.ts';
 
 // Proxies and tracing libraries add these headers without the caller's knowledge. So none of them may fail a request:
-// one that is invalid, or that the state version doesn't know, is ignored.
+// one that is invalid is ignored.
 
 type Header = (name: string) => string | undefined;
 type TraceOptions = Pick<TaskOptions, 'traceparent' | 'tracestate' | 'baggage' | 'correlation'>;
 
 /** A task's trace context and correlation: its own, or else the request's. Undefined if the headers offer nothing. */
-export function traceOptionsOf(header: Header, version: number, own: TraceOptions = {}): TraceOptions | undefined {
+export function traceOptionsOf(header: Header, own: TraceOptions = {}): TraceOptions | undefined {
   const parent = validTraceparent(header('traceparent'));
   const members = header('baggage');
   const id = header('x-correlation-id');
   if ((parent ?? members ?? id) === undefined) return undefined;
-  const traceparent = own.traceparent ?? (version >= versionWith.traceparent ? parent : undefined);
+  const traceparent = own.traceparent ?? parent;
   // The vendors' state belongs to the header `traceparent`, and to no other trace.
-  const hasState = version >= versionWith.tracestate && parent !== undefined && validTraceparent(traceparent) === parent;
+  const hasState = parent !== undefined && validTraceparent(traceparent) === parent;
   const options = {
     traceparent,
     tracestate: own.tracestate ?? (hasState ? fittingTracestate(header('tracestate') ?? '') : undefined),
-    baggage: own.baggage ?? (version >= versionWith.baggage ? fittingBaggage(members ?? '') : undefined),
-    correlation: own.correlation ?? (version >= versionWith.traceparent && isCorrelation(id ?? '') ? id : undefined),
+    baggage: own.baggage ?? fittingBaggage(members ?? ''),
+    correlation: own.correlation ?? (isCorrelation(id ?? '') ? id : undefined),
   };
   return Object.values(options).every((value) => value === undefined) ? undefined : options;
 }

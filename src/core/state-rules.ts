@@ -1,7 +1,7 @@
 /**
  * The first state version with each rule that older ones lack (`src/state/versions.ts`). Code asks
- * `version >= versionWith.rule`, and never compares with a number. The old behaviour has to stay: a cluster keeps its
- * version until its upgrade is finished, and old entries must have the same effect whenever they are applied.
+ * `version >= versionWith.rule`, and never compares with a number. The old behaviour has to stay: old entries must have
+ * the same effect whenever they are applied. Code that serves clients asks only for the rules above `floorVersion`.
  */
 export const versionWith = {
   /** An assignment names the node that delivers the task. Before, the node that starts it does. */
@@ -156,7 +156,7 @@ export const versionWith = {
   caselessUnits: 6,
   /** Reserved paths are compared in Unicode's form NFC, and beyond their brackets. */
   exactPathOverlap: 6,
-  /** The progress of a task may exceed `earlierMaxProgress`. */
+  /** The progress of a task may exceed 1e9. */
   wideProgress: 6,
   /** A snapshot has the shared fields of a run once. */
   runsInSnapshots: 6,

@@ -84,13 +84,13 @@ import { Deletions, settle, Waits } from './waits.ts';
 import { PrefixWatches } from './prefix-watches.ts';
 import { LockDesk } from './work/lock-desk.ts';
 import { workMetrics } from './telemetry/work-metrics.ts';
-import { checkKnownForm } from '../state/cells.ts';
 import type { AgentValues, ValueChanges } from '../core/agent-values.ts';
 import { refusalOfAgent } from '../replica/work/orders.ts';
 import type { PublishedValues } from './gossip/published-values.ts';
 import { doorRefusal } from './door-refusal.ts';
 import { bookOf, type CellBook } from './members/cell-book.ts';
-import { earlierMaxProgress, shortOutputBytes } from '../state/bounds.ts';
+import { shortOutputBytes } from '../state/bounds.ts';
+import { floorRefusal } from '../state/versions.ts';
 
 /** How long a stopping node waits for its output to reach the log, and the pause between two looks. */
 const flushMs = { longest: 2000, pause: 20 };
@@ -277,10 +277,10 @@ export class LocalService implements NodeService {
     return settle((done) => this.outputs.read(fence, from, done, by), signal, false);
   }
 
-  /** The other members that can be asked for output. Before state version 3, some may not know the question. */
+  /** The other members that can be asked for output. */
   #heard(): readonly NodeId[] {
-    const { id, links, state } = this.#replica;
-    const members = state.version < versionWith.taskReports ? [] : this.#parts.peers.members();
+    const { id, links } = this.#replica;
+    const members = this.#parts.peers.members();
     return members.map(({ nodeId }) => nodeId).filter((node) => node !== id && links.isReachable(node, this.now()));
   }
 
@@ -320,11 +320,10 @@ export class LocalService implements NodeService {
 
   submit(command: Command, { idempotencyKey, by, timeoutMs, signal }: SubmitOptions = {}): Promise<CommandResult> {
     const { version } = this.#replica.state;
-    const refused = refusalOf(command, version) ?? this.#refusalOf(command);
+    const refused = floorRefusal(version) ?? refusalOf(command, version) ?? this.#refusalOf(command);
     if (refused !== undefined) return Promise.reject(new QuorateError(refused));
-    const known = version < versionWith.tokens ? undefined : by;
     const submit = (done: (answer: Answer<CommandResult>) => void): void =>
-      this.#replica.requests.submit(command, idempotencyKey, timeoutMs, (answer) => done(withRetryAfter(answer, this)), known);
+      this.#replica.requests.submit(command, idempotencyKey, timeoutMs, (answer) => done(withRetryAfter(answer, this)), by);
     const submitIfFit = (done: (answer: Answer<CommandResult>) => void): void =>
       this.#results.admit(command, (misfit) =>
         misfit === undefined ? submit(this.steps.vitals.write(done, true)) : done({ ok: false, failure: misfit }),
@@ -355,12 +354,13 @@ export class LocalService implements NodeService {
   }
 
   timeToLive(key: string, renews: boolean, { timeoutMs, signal, by }: Omit<SubmitOptions, 'idempotencyKey'> = {}): Promise<KeyLife> {
-    return settle((done) => this.#replica.requests.timeToLive(key, renews, timeoutMs, done, by), signal, false);
+    return settle((done) => this.#replica.requests.ask({ kind: 'ttl', key, renews }, timeoutMs, done, by), signal, false);
   }
 
   touch(key: string, ifVersion: LogIndex | undefined, options: Omit<SubmitOptions, 'idempotencyKey'> = {}): Promise<KeyLife> {
     if (ifVersion === undefined) return this.timeToLive(key, true, options);
-    return settle((done) => this.#replica.requests.renewIf(key, ifVersion, options.timeoutMs, done, options.by), options.signal, false);
+    const question = { kind: 'ttl', key, renews: true, ifVersion } as const;
+    return settle((done) => this.#replica.requests.ask(question, options.timeoutMs, done, options.by), options.signal, false);
   }
 
   publish(id: AgentId, generation: number, changes: ValueChanges): AgentValues {
@@ -377,11 +377,7 @@ export class LocalService implements NodeService {
 
   async heartbeat(agent: AgentId, generation: number, { seq, ...report }: HeardReport, options: BeatOptions = {}): Promise<BeatAnswer> {
     if (this.#crowd.isCrowded && this.#mayGather(agent)) await this.#crowd.gather();
-    const reply = await this.#ask(
-      { kind: 'beat', agent, generation, report, seq: this.state().version < versionWith.seats ? undefined : seq },
-      options,
-      false,
-    );
+    const reply = await this.#ask({ kind: 'beat', agent, generation, report, seq }, options, false);
     const cancelled = reply.cancelled.map((taskId) => ({ type: 'cancel', taskId }) as const);
     // Messages wait under the name, which an agent of other swarms may have had before, or may have by now.
     const known = this.#replica.state.registry.get(agent);
@@ -427,10 +423,7 @@ export class LocalService implements NodeService {
   }
 
   async taskHeartbeat(task: TaskId, fence: number, report: TaskReport, options: RequestBounds = {}): Promise<TaskBeatAnswer> {
-    const fits = this.state().version >= versionWith.wideProgress || Math.abs(report.progress ?? 0) <= earlierMaxProgress;
-    const progress = fits ? report.progress : undefined;
-    checkKnownForm(task, this.state().version);
-    const { usage, note, output }: TaskReport = this.state().version < versionWith.taskReports ? {} : report;
+    const { progress, usage, note, output } = report;
     const held = this.state().tasks.get(task);
     const isRunning = held?.fence === fence && held.state === 'running';
     if (isRunning) this.#crowd.onRenewal(fence);

@@ -4,6 +4,7 @@ import type { DiskSpace } from './disk/disk-space.ts';
 import type { Peers } from './members/peers.ts';
 import type { RaftStatus } from '../raft/status.ts';
 import type { Replica } from '../replica/replica.ts';
+import { floorRefusal } from '../state/versions.ts';
 import type { Voting } from '../voting/votes.ts';
 import type { Health, NodeStatus } from './service.ts';
 
@@ -100,6 +101,7 @@ export function readinessOf({ replica, peers, disk, foundingObjection }: StatusP
   const { isRemoved } = peers;
   const lost = lostOf(raft.status());
   const { isMinority } = requests;
+  const belowFloor = floorRefusal(replica.state.version);
   const checks = [
     {
       name: 'member',
@@ -127,6 +129,7 @@ export function readinessOf({ replica, peers, disk, foundingObjection }: StatusP
       detail: isMinority ? 'only a minority of the voters can be reached' : 'a majority of the voters can be reached',
     },
     ...(requests.isDraining ? [{ name: 'drain', ok: false, detail: 'this node is draining, and will stop' }] : []),
+    ...(belowFloor === undefined ? [] : [{ name: 'version', ok: false, detail: belowFloor.detail }]),
     { name: 'divergence', ok: !divergence.isDiverged, detail: divergence.detail },
     { name: 'state', ok: requests.suspended === undefined, detail: requests.suspended ?? 'no audit has found a difference in the state' },
   ];

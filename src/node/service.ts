@@ -498,7 +498,7 @@ export interface NodeService {
    * voters must be excluded by name.
    */
   upgrade(finish?: { readonly without: readonly NodeId[] }, options?: RequestBounds): Promise<UpgradeStatus>;
-  /** How far each member has come. Rejects with `upgrade_unfinished` if the leader's release is too old to tell. */
+  /** How far each member has come. */
   replication(options?: RequestBounds): Promise<ReplicationStatus>;
   /** The state of autopilot, as the leader sees it. */
   autopilot(options?: RequestBounds): Promise<AutopilotStatus>;

@@ -1,11 +1,11 @@
 import { type Failure, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import { fieldsIn, permitKey } from '../core/permit.ts';
-import { versionWith } from '../core/state-rules.ts';
 import { isVoter } from '../raft/configuration.ts';
 import { decodeConfigurationChange } from '../raft/configuration-change.ts';
 import { type Command, notYetKnown, senderOf, type SessionCommand, subjectOf } from '../state/commands.ts';
 import { writesUpgrade } from '../state/subject.ts';
+import { floorRefusal, floorVersion } from '../state/versions.ts';
 import { fieldCountOf } from '../wire/commands.ts';
 import type { Question } from '../wire/questions.ts';
 import type { Context } from './context.ts';
@@ -19,9 +19,7 @@ interface View {
   readonly placing?: Context['placing'];
 }
 
-/** Learners of release 0.1.0 pass nothing on to voters. */
-const mayAdminister = ({ raft, applier }: View, node: NodeId): boolean =>
-  applier.state.version < versionWith.votersAdminister || isVoter(raft.configuration, node);
+const mayAdminister = ({ raft }: View, node: NodeId): boolean => isVoter(raft.configuration, node);
 
 export function mayForward(view: View, from: NodeId, { session, idempotencyKey, command }: SessionCommand): boolean {
   const { op } = command;
@@ -38,11 +36,11 @@ export function mayForward(view: View, from: NodeId, { session, idempotencyKey, 
  * records and tokens could follow the entry that evicts it.
  */
 export function withoutEvicted<T extends { readonly from: NodeId; readonly sent: SessionCommand }>(
-  { id, raft, applier, guard }: Pick<Context, 'id' | 'raft' | 'applier' | 'guard'>,
+  { id, raft, guard }: Pick<Context, 'id' | 'raft' | 'guard'>,
   batch: readonly T[],
 ): readonly T[] {
   const needsSeat = ({ from, sent }: T): boolean => from !== id && senderOf(sent.command) === 'voter';
-  if (guard?.guardsMembership !== true || applier.state.version < versionWith.votersAdminister || !batch.some(needsSeat)) return batch;
+  if (guard?.guardsMembership !== true || !batch.some(needsSeat)) return batch;
   const changes = raft.changesUpTo().flatMap(({ data }) => decodeConfigurationChange(data)?.changes ?? []);
   const staying = raft.configuration.voters.filter((voter) => changes.every(({ type, node }) => node !== voter || type === 'add-voter'));
   return batch.filter((item) => !needsSeat(item) || staying.includes(item.from));
@@ -55,8 +53,7 @@ const noVoter = failure('unavailable', 'this node is not a voter; use another no
  * batch has one.
  */
 export function refusalOfWriter(view: View, from: NodeId, command: Command): Failure | undefined {
-  if (command.op === 'Batch' || !writesUpgrade(subjectOf(command)) || view.applier.state.version < versionWith.protectedNames)
-    return undefined;
+  if (command.op === 'Batch' || !writesUpgrade(subjectOf(command))) return undefined;
   return mayAdminister(view, from) || endsOwnPermit(view, from, command) ? undefined : noVoter;
 }
 
@@ -69,10 +66,18 @@ function endsOwnPermit({ applier: { state }, placing }: View, from: NodeId, comm
 
 /**
  * Members of the previous release would stop at such a command, so the leader doesn't take it. That proves no lie: the
- * sender may have seen the version rise before a new leader has.
+ * sender may have seen the version rise before a new leader has. Below the floor it takes none.
  */
 export const isTooEarly = (command: Command, bytes: Uint8Array, version: number): boolean =>
-  (command.op === 'SetStateVersion' && command.version > version) || notYetKnown(command, version, fieldCountOf(bytes)) !== undefined;
+  version < floorVersion ||
+  (command.op === 'SetStateVersion' && command.version > version) ||
+  notYetKnown(command, version, fieldCountOf(bytes)) !== undefined;
+
+/** Questions that need no service of clients: those of an upgrade, of a leader that stops, and of a state's repair. */
+const askedBelowFloor: ReadonlySet<Question['kind']> = new Set(['upgrade', 'transfer', 'state']);
+
+export const refusalBelowFloor = ({ kind }: Question, version: number): Failure | undefined =>
+  askedBelowFloor.has(kind) ? undefined : floorRefusal(version);
 
 export function refusalOfSender(view: View, from: NodeId, question: Question): Failure | undefined {
   return !administers(from, question) || mayAdminister(view, from) ? undefined : noVoter;

@@ -97,8 +97,6 @@ export const maxBackoffFactor = 100;
 export const maxDelayMs = 365 * dayMs;
 /** An agent's reported progress is between this and its negative. */
 export const maxProgress = Number.MAX_SAFE_INTEGER;
-/** The same between nodes before state version 6. They drop a frame with more. */
-export const earlierMaxProgress = 1e9;
 export const maxProgressNoteLength = 4 * 1024;
 /** The end of an attempt's output that is kept. One heartbeat may carry as many characters. */
 export const maxOutputBytes = 64 * 1024;

@@ -1,6 +1,5 @@
 import { type Cell, cellOf, cellOfKey, hashedPart } from '../core/cell.ts';
-import { type Failure, failure, QuorateError } from '../core/errors.ts';
-import { versionWith } from '../core/state-rules.ts';
+import { type Failure, failure } from '../core/errors.ts';
 import { cellNamesOf, type Command, firstIn, type SingleCommand, submissionsIn } from './commands.ts';
 import type { CellNames } from './facts.ts';
 
@@ -45,9 +44,4 @@ export function cellRefusal(command: SingleCommand, own: Cell): Failure | undefi
   // The keys of an upgrade are of this cell, whatever their part in braces.
   const foreign = names.keys.find((key) => cellOfKey(key, own) !== own.number);
   return apartFailure('key', names.keys) ?? (foreign === undefined ? undefined : wrongCell(cellOfKey(foreign, own), own));
-}
-
-/** @throws QuorateError for an id with braces before state version 5: a leader of an earlier release can't read it. */
-export function checkKnownForm(task: string, version: number): void {
-  if (version < versionWith.bracesInIds && /[{}]/.test(task)) throw new QuorateError(failure('unknown_task', `there is no task ${task}`));
 }

@@ -19,12 +19,25 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 9 | 1.4.0 | locks are broken and kept; breakers by task; seats after a breaker; lost agents are forgotten |
  * | 10 | 2.0.0 | dead tasks and messages stay; budgets need reports; changes stay in their repository |
  *
- * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4. The simulator uses them as earlier releases.
+ * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4.
  *
  * Each command in `commands` declares the version that has added it, and each later field its own, as `since`.
  * `src/core/state-rules.ts` names the rules that differ between versions.
  */
 export const newestVersion = 10;
+
+/**
+ * The oldest state version at which a node serves clients: that of the previous release. Below it, a node only replays
+ * its log and elects a leader, which raises the version to the floor. So only replay and snapshots need older rules.
+ */
+export const floorVersion = newestVersion - 1;
+
+/** Why a node serves no client yet, if its state is below the floor. */
+export function floorRefusal(version: number): Failure | undefined {
+  if (version >= floorVersion) return undefined;
+  const why = `this node has state version ${version}, and serves from ${floorVersion} on, which begins once all voters run this release`;
+  return failure('unavailable', `${why}; if a voter is dead, run quorate upgrade finish --without NAME`);
+}
 
 /** Why a command is rejected while not all members know it. */
 export const upgradeNeeded = (op: string, needed: number, version: number): Failure =>

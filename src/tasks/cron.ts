@@ -11,7 +11,7 @@ const yearOf = (ts: number): number => dateAt(ts).getUTCFullYear();
 const lastValues = [59, 59, 23, 31, 12, 6, 9999];
 
 /** Writes each step from a single value, such as `5/15`, as a step through a range: `5-59/15`. */
-export function withClosedSteps(cron: string): string {
+function withClosedSteps(cron: string): string {
   const fields = cron.trim().split(/\s+/);
   const closed = fields.map((field, at) => field.replaceAll(/(?<=^|,)(\w+)\//g, `$1-${lastValues[fields.length === 5 ? at + 1 : at]}/`));
   return closed.every((field, at) => field === fields[at]) ? cron : closed.join(' ');

@@ -3,7 +3,7 @@ import { equalBytes } from '../core/bytes.ts';
 import { Backlog } from './backlog.ts';
 import type { Offer } from './direct.ts';
 import { FrameReader } from './framing.ts';
-import { offersDirect, type Stream } from './libp2p-settings.ts';
+import { type Stream } from './libp2p-settings.ts';
 
 export interface ReceiverParts {
   readonly maxFrameBytes: number;
@@ -50,9 +50,9 @@ export class FrameReceiver {
     });
   }
 
-  /** Offers the peer a direct connection, if it knows them. */
+  /** Offers the peer a direct connection. */
   offerDirect(): void {
-    if (!offersDirect(this.#stream.protocol) || this.#stream.status !== 'open') return;
+    if (this.#stream.status !== 'open') return;
     this.#offer = this.#parts.offer((socket) => {
       this.#socket = socket;
       socket.on('close', () => this.abort('the direct connection closed'));

@@ -1,7 +1,7 @@
 import type { TLSSocket } from 'node:tls';
 import { secretBytes } from './direct.ts';
 import { frameHeaderBytes, writeFrame } from './framing.ts';
-import { linkVersionOf, offersDirect, type Stream } from './libp2p-settings.ts';
+import { linkVersionOf, type Stream } from './libp2p-settings.ts';
 
 /**
  * Frames after which a link gets a direct connection, and at least twice as many after each failed attempt. A link with
@@ -42,7 +42,7 @@ export class FrameSender {
     stream.addEventListener('close', ({ error }) => this.#onClose(error === undefined ? 'closed' : error.message));
     stream.addEventListener('drain', parts.onDrain);
     stream.addEventListener('message', ({ data }) => {
-      if (offersDirect(stream.protocol) && this.#secret === undefined && data.byteLength === secretBytes) this.#secret = data.subarray();
+      if (this.#secret === undefined && data.byteLength === secretBytes) this.#secret = data.subarray();
       else parts.onViolation();
     });
   }

@@ -38,18 +38,10 @@ export function toMultiaddr({ host, port }: HostPort, peer?: NodeId): Multiaddr 
 
 /**
  * The protocols of a member, best first. They contain the cluster's id, so a node of another cluster with the same keys
- * finds no common protocol. Each version exists with and without the offer of a direct connection, which members of
- * release 0.1.0 don't know.
+ * finds no common protocol. `direct`: the side that accepts a stream offers a direct connection in its place.
  */
 export const peerProtocols = (clusterId: string): string[] =>
-  linkVersions
-    .map((version) => `/quorate/peer/${version}/${encodeURIComponent(clusterId)}`)
-    .flatMap((protocol) => [`${protocol}${directSuffix}`, protocol]);
-
-const directSuffix = '/direct';
-
-/** Whether the side that accepts a stream of this protocol offers a direct connection in its place. */
-export const offersDirect = (protocol: string): boolean => protocol.endsWith(directSuffix);
+  linkVersions.map((version) => `/quorate/peer/${version}/${encodeURIComponent(clusterId)}/direct`);
 
 /** The version in the name of a protocol. */
 export const linkVersionOf = (protocol: string): number => Number(protocol.split('/')[3]);

@@ -46,6 +46,8 @@ interface VoteEpochsPorts extends Pick<VotesOptions, 'approvesExchange'> {
   readmittedBy(): LogIndex;
   /** `current` knows all epochs that began up to this index. */
   appliedIndex(): LogIndex;
+  /** True while no client can cast a ballot here. Stored votes wait, and those without a deadline lose no time. */
+  isBelowFloor(): boolean;
 }
 
 /**
@@ -97,6 +99,7 @@ export class VoteEpochs {
     if (this.#votes !== undefined) this.#held = this.#votes.end();
     this.#votes = undefined;
     if (place.configuration.epoch < (this.#held.boot?.epoch ?? 0)) return;
+    if (ports.isBelowFloor()) return;
     this.#enter(place);
   }
 

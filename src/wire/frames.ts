@@ -52,7 +52,6 @@ export interface ToldProgress {
   readonly task: TaskId;
   readonly fence: number;
   readonly progress: number;
-  /** From state version 3 on: older nodes reject a frame with one. */
   readonly note?: string | undefined;
 }
 

@@ -30,7 +30,7 @@ export type HistoryQuestion = { readonly kind: 'survey' } | ({ readonly kind: 'f
 export type HistoryReply =
   ({ readonly kind: 'coverage' } & HistoryCoverage) | { readonly kind: 'block'; readonly bytes: Uint8Array } | { readonly kind: 'none' };
 
-/** Only nodes with records send these frames. That needs state version 6, at which all members know them. */
+/** Only nodes with records send these frames. */
 export type HistoryFrame = { readonly id: number } & (HistoryQuestion | HistoryReply);
 
 export const isHistoryFrame = (frame: Uint8Array): boolean => frame[0] === historyMark;

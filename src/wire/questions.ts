@@ -71,9 +71,9 @@ export type Question =
       readonly generation: number;
       readonly slots: number;
       readonly types: readonly string[] | undefined;
-      /** Only if the claims differ in their types, and from state version 5 on. */
+      /** Only if the claims differ in their types. */
       readonly byType?: TypedSlots | undefined;
-      /** The sum of the claims' limits, if all have one. From state version 5 on. */
+      /** The sum of the claims' limits, if all have one. */
       readonly maxText?: number | undefined;
       /** How much longer the last of the claims stays open. With 0, they get tasks at once or never. */
       readonly waitMs: number;
@@ -95,11 +95,11 @@ export type Question =
       readonly finish: boolean;
       readonly without: readonly NodeId[];
     }
-  /** Asks how long a key has left to live, and `renews` it first. From state version 5 on; `ifVersion` from 8 on. */
+  /** Asks how long a key has left to live, and `renews` it first. */
   | { readonly kind: 'ttl'; readonly key: string; readonly renews: boolean; readonly ifVersion?: LogIndex | undefined }
-  /** Renews the ticket of a lock. Tickets exist from state version 8 on. */
+  /** Renews the ticket of a lock. */
   | { readonly kind: 'ticket'; readonly number: LogIndex }
-  /** Asks what autopilot does; from state version 5 on. */
+  /** Asks what autopilot does. */
   | { readonly kind: 'autopilot' }
   /** Asks for a chunk of the leader's state at this index or later. */
   | { readonly kind: 'state'; readonly index: LogIndex; readonly chunk: number }
@@ -130,10 +130,6 @@ export type Reply =
       readonly kind: 'upgrade';
       readonly version: number;
       readonly known: readonly KnownVersion[];
-      /**
-       * Only between nodes that know state version 5. It has no question of its own, because it is needed most during
-       * an upgrade, when the leader may be of a release that can't read one.
-       */
       readonly replication?: Replication | undefined;
     }
   | { readonly kind: 'ttl'; readonly version: LogIndex; readonly expiresInMs: number }
@@ -308,7 +304,7 @@ function valuesIn(json: Uint8Array): number {
 /** A value of JSON may take a shape of its own, and each byte is looked at. */
 const weightOf = (json: Uint8Array, values = valuesIn(json)): number => 16 * values + Math.ceil(json.length / 32);
 
-/** A field that nodes before state version 3 reject. */
+/** An optional last field. */
 const ifGiven = (value: unknown): readonly unknown[] => (value === undefined ? [] : [value]);
 
 const orderFields = ({ seat, drainMs }: Reply & { readonly kind: 'beat' }): readonly unknown[] =>

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { valueLimits } from '../../src/core/agent-values.ts';
-import { versionWith } from '../../src/core/state-rules.ts';
 import { createClient, createWorker, type QuorateClient, type QuorateError } from '../../src/index.ts';
 import { run } from '../support/processes/run.ts';
 import { until } from '../support/polling.ts';
@@ -129,19 +128,5 @@ describe('api: labels and published values of agents', () => {
     expect(await client.tasks.get('copy')).to.include({ to: 'ghost' });
     expect(await codeOf(client.tasks.submit({ id: 'copy', type: 'job', to: 'other' }))).to.equal('id_conflict');
     expect(await codeOf(client.tasks.submit({ type: 'job', to: 'no name' }))).to.equal('invalid_argument');
-  });
-});
-
-describe('api: published values before an upgrade is finished', () => {
-  it('are refused, because an earlier release would blame the node that gossips them', async () => {
-    const node = await localNode({}, undefined, versionWith.agentValues - 1);
-    const client = createClient({ endpoints: [node.base] });
-    await client.agents.register({ id: 'a', capabilities: [] });
-
-    const code = await codeOf(client.agents.publish('a', { gpu: 'free' }));
-
-    client.close();
-    await node.stop();
-    expect(code).to.equal('upgrade_unfinished');
   });
 });

@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import { until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 const callerOf = (base: () => string) => async (method: string, path: string, body?: unknown) => {
@@ -130,33 +129,5 @@ describe('api: the history', () => {
     await call('PUT', 'history/settings', { keepMs: 7_200_000 });
 
     expect(await get('history/settings')).to.deep.nested.include({ keepMs: 7_200_000, 'status.maxBytes': 2 ** 31, 'status.gaps': [] });
-  });
-});
-
-describe('api: the history during an upgrade', () => {
-  let local: LocalNode;
-  const call = callerOf(() => local.base);
-
-  before(async () => {
-    local = await localNode({}, undefined, 5);
-  });
-  after(() => local.stop());
-
-  it('begins when the upgrade is finished', async () => {
-    const cancelled = async (id: string) => [await call('POST', 'tasks', { id, type: 't' }), await call('DELETE', `tasks/${id}`)];
-    await cancelled('before');
-    for (const path of ['history', 'history/settings', 'history/tasks/before'])
-      expect((await call('GET', path)).body).to.include({ code: 'upgrade_unfinished' });
-    expect(await call('GET', 'tasks/unknown')).to.include({ status: 404 });
-
-    await call('POST', 'upgrade', {});
-    await until('the upgrade', () => local.node.service.state().version > 5 || undefined);
-    await cancelled('after');
-
-    const { body } = await call('GET', 'history');
-    expect(body).to.have.keys('items');
-    expect(body.items)
-      .to.have.length(1)
-      .and.containSubset([{ id: 'after' }]);
   });
 });

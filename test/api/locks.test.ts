@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
-import { versionWith } from '../../src/core/state-rules.ts';
 import { createClient, type QuorateClient } from '../../src/index.ts';
 import { run } from '../support/processes/run.ts';
 import { until } from '../support/polling.ts';
@@ -133,14 +132,5 @@ describe('api: locks', () => {
       expect(code, command).to.equal(2);
       expect(err).to.contain('after --');
     }
-  });
-
-  it('say what they need before an upgrade is finished', async () => {
-    const old = await localNode({}, undefined, versionWith.locks - 1);
-
-    const outcomes = [await run('--endpoints', old.base, 'lock', 'x'), await run('--endpoints', old.base, 'lock', 'x', '--', 'true')];
-    await old.stop();
-
-    for (const { code, err } of outcomes) expect([code, err.includes('quorate upgrade finish')], err).to.deep.equal([5, true]);
   });
 });

@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { secretRoutes } from '../../src/api/routes/secrets.ts';
 import { createClientToken } from '../../src/node/client-token.ts';
-import { json } from '../support/polling.ts';
 import { localNode } from '../support/api/local-node.ts';
 
 /** Reads a secret of release 0.1.0 that the log has as unlocked. The node and the request have only what that needs. */
@@ -19,11 +18,10 @@ describe('api: a secret in clear text', () => {
   });
 
   it('is not listed for a token that is for other keys', async () => {
-    const local = await localNode({ asksTokens: true }, undefined, 1);
+    const local = await localNode({ asksTokens: true });
     const { service } = local.node;
     const { token, hash } = createClientToken('design');
     for (const name of ['billing.db', 'design.db']) await service.submit({ op: 'PutSecret', name, value: 'hush' });
-    await service.upgrade({ without: [] });
     const narrowed = { keys: 'design.', agents: undefined, swarm: undefined, ttlMs: undefined };
     await service.submit({ op: 'CreateToken', token: 'design', hash, scopes: ['read'], ...narrowed });
 
@@ -32,18 +30,5 @@ describe('api: a secret in clear text', () => {
     await local.stop();
     expect(listed).to.have.nested.property('items.length', 1);
     expect(listed).to.have.nested.property('items[0].name', 'design.db');
-  });
-
-  it('is not in the log that auditors get, because they would need no vote', async () => {
-    const local = await localNode({}, undefined, 1);
-    await local.node.service.submit({ op: 'PutSecret', name: 'db', value: 'hush' });
-    await local.node.service.submit({ op: 'PutKey', key: 'later', value: '', ifVersion: undefined });
-
-    const { entries } = (await json(`${local.base}/v1/audit`)) as { entries: { data: string }[] };
-
-    await local.stop();
-    const text = entries.map(({ data }) => atob(data)).join();
-    expect(text).to.contain('later');
-    expect(text).not.to.contain('hush');
   });
 });

@@ -99,17 +99,6 @@ describe('api: small tasks in one request', () => {
     expect(await itemsOf(new Log())).to.deep.equal([1, 'not_found', 1]);
   });
 
-  it('are sent singly before state version 6, and a repeat after it gets the same answers', async () => {
-    const log = new Log({}, 5);
-    const first = await itemsOf(log);
-
-    log.must({ op: 'SetStateVersion', version: 6 });
-
-    expect(await itemsOf(log))
-      .to.deep.equal(first)
-      .and.to.deep.equal([1, 'not_found', 3]);
-  });
-
   it('do not fail because the node refuses one of them', async () => {
     const log = new Log();
     const take = async (command: Command): Promise<CommandResult> => {

@@ -6,7 +6,7 @@ import type { AgentRegistration, SeatState } from '../../src/client/types.ts';
 import { createWorker, type Worker } from '../../src/client/worker/worker.ts';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import { served, until } from '../support/polling.ts';
+import { until } from '../support/polling.ts';
 import { eventually } from '../support/transport.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
@@ -300,32 +300,6 @@ describe('api: queues, gates and groups', () => {
       expect(status).to.equal(200);
       expect((await call('GET', path)).body).to.deep.equal(changed);
     });
-
-  it('in state version 4, the repeat of a PUT to a schedule succeeds after its first date has passed', async () => {
-    const earlier = await localNode({}, later, 4);
-    const request = { method: 'PUT', body: JSON.stringify(dates('* * * * *')), headers: { 'idempotency-key': 'k' } };
-    const statuses = [];
-    for (aheadMs of [0, 60_000]) statuses.push((await fetch(`${earlier.base}/v1/schedules/repeated`, request)).status);
-    aheadMs = 0;
-    await earlier.stop();
-
-    expect(statuses).to.deep.equal([200, 200]);
-  });
-
-  it('a result with usage is taken by a cluster whose state version has no usage yet', async () => {
-    const earlier = await localNode({}, undefined, 2);
-    const send = async (method: string, path: string, body: object): Promise<Record<string, unknown>> =>
-      await served(`${earlier.base}/v1/${path}`, { method, body: JSON.stringify(body) });
-    const { generation } = await send('PUT', 'agents/a', { capabilities: ['any'] });
-    await send('POST', 'tasks', { id: 't', type: 'any' });
-    const { items } = await send('POST', 'agents/a/claims', { generation, waitMs: 30_000 });
-    const [{ fence }] = items as [{ fence: number }];
-
-    const completed = await send('POST', 'tasks/t/complete', { fence, result: 1, usage: { usd: 0.1 } });
-    await earlier.stop();
-
-    expect(completed).to.include({ state: 'succeeded' });
-  });
 
   it('a question is listed however many tasks are pending before it', async () => {
     const batch = Array.from({ length: 1000 }, () => ({ type: 'backlog' }));

@@ -2,7 +2,6 @@ import { defaultTextMapGetter, propagation, ROOT_CONTEXT, trace } from '@opentel
 import { W3CBaggagePropagator, W3CTraceContextPropagator } from '@opentelemetry/core';
 import { expect } from 'chai';
 import type * as TraceHeaders from '../../src/api/trace-headers.ts';
-import { versionWith } from '../../src/core/state-rules.ts';
 import { expectStated, judged } from './judged.ts';
 
 const { traceOptionsOf } = await judged<typeof TraceHeaders>('src/api/trace-headers');
@@ -20,7 +19,7 @@ function contextIn(headers: Headers) {
   };
 }
 
-const passedOn = (headers: Headers): Headers => ({ ...traceOptionsOf((name) => headers[name], versionWith.tracestate) });
+const passedOn = (headers: Headers): Headers => ({ ...traceOptionsOf((name) => headers[name]) });
 
 const traceId = '0af7651916cd43dd8448eb211c80319c';
 const spanId = 'b7ad6b7169203331';

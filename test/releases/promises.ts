@@ -13,9 +13,11 @@ import { allDeadTasks } from '../../src/tasks/limits.ts';
 import { verifyCertificate } from '../../src/verify/index.ts';
 import { buildCommit } from '../../tools/build/built-commit.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
+import { floorVersion } from '../../src/state/versions.ts';
 import { until } from '../support/polling.ts';
 import { Build, today } from './build.ts';
 import { missing, textOf } from './facts.ts';
+import { openWithLateNode, type Stored } from './late-node.ts';
 import { heldLock, lockCalls, lockCommands, pythonLocks } from './locks.ts';
 import { agentCalls, commands, type Program, python, type Seen, steps, worker } from './programs.ts';
 import { call, libraryTask, readAll, store, type Storing, storingTask } from './stored-data.ts';
@@ -143,6 +145,10 @@ function changes(before: unknown, now: unknown, compared: keyof Seen, path = '')
 /** With this timeout, a stall of the machine causes no election. */
 const steadyMs = 3000;
 
+async function expectSame(stored: Stored, url: string): Promise<void> {
+  expect(changes(stored, await readAll(url, Object.keys(stored)), 'values')).to.deep.equal([]);
+}
+
 for (const { version, commit, stateVersion, data, unfinished = {} } of releases)
   describe(`release ${version}`, () => {
     let release: Build;
@@ -150,7 +156,7 @@ for (const { version, commit, stateVersion, data, unfinished = {} } of releases)
     let directory: string;
     let urls: readonly string[];
     let url: string;
-    let stored: Awaited<ReturnType<typeof readAll>>;
+    let stored: Stored;
     let votes: { readonly open: string; readonly certificate: unknown };
     const seen = new Map<string, Seen>();
     const begun = new Map<string, Begun>();
@@ -165,7 +171,7 @@ for (const { version, commit, stateVersion, data, unfinished = {} } of releases)
         await build.run('vote', 'cast', vote, 'approve', '--endpoints', voter);
       }
     };
-    const expectStored = async (at: string) => expect(changes(stored, await readAll(at, Object.keys(stored)), 'values')).to.deep.equal([]);
+    const expectStored = (at: string) => expectSame(stored, at);
 
     before('is built', async () => {
       directory = mkdtempSync(join(tmpdir(), 'quorate-release-'));
@@ -237,7 +243,7 @@ for (const { version, commit, stateVersion, data, unfinished = {} } of releases)
       it(`has its ${name} finished`, () => defined(begun.get(name), 'the work has begun').finish());
 
     if (!hasHistoryAndSteps)
-      it('has a history on each node, which begins with the end of the upgrade', async () => {
+      it('has a history on each node, which begins at the floor', async () => {
         for (const each of urls) {
           const page = await call(each, 'GET', 'history?state=succeeded&agent=holder&full=true');
 
@@ -255,6 +261,11 @@ for (const { version, commit, stateVersion, data, unfinished = {} } of releases)
 
           expect((['values', 'shapes'] as const).flatMap((part) => changes(seen.get(name)?.[part], now[part], part))).to.deep.equal([]);
         });
+
+    if (stateVersion < floorVersion)
+      for (const isLeftOut of [false, true])
+        it(`has a cluster of three opened, whose late node is ${isLeftOut ? 'left out at first' : 'awaited'}`, () =>
+          openWithLateNode({ release, stateVersion, data, directory: join(directory, `late-${isLeftOut}`), expectSame }, isLeftOut));
 
     it('has its snapshot file restored', async () => {
       const [place, port] = [`--data-dir=${join(directory, 'restored')}`, await freeRange(2)];

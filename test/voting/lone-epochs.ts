@@ -46,6 +46,7 @@ export class LoneEpochs {
         isRejoining: () => this.isRejoining,
         readmittedBy: () => 50,
         appliedIndex: () => 0,
+        isBelowFloor: () => false,
         votes: {
           send: () => void this.frames++,
           budgets: new Budgets(clock),

@@ -76,6 +76,7 @@ class OneNode {
         isRejoining: () => this.isRejoining,
         readmittedBy: () => this.readmittedBy,
         appliedIndex: () => this.appliedIndex,
+        isBelowFloor: () => false,
         votes: {
           send() {},
           budgets: new Budgets({ monotonicMs: () => 1 }),

@@ -34,7 +34,7 @@ export function put(context: CommandSender, queue: string, settings: object, pau
 
 function createQueues(context: ClientContext): void {
   const { state } = context;
-  if (state === undefined || state.version < 3) return;
+  if (state === undefined) return;
   for (const queue of queues.filter((each) => !state.queues.has(each)))
     put(context, queue, { ...usual, requires: queue === 'blue' ? [nightSwarm] : [] });
   const calls = { task: { ...quick, maxAttempts: 50, backoff: { baseMs: 10, maxMs: 20 } }, maxWaiting: 12 };

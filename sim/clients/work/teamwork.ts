@@ -12,7 +12,7 @@ const patterns = ['lib/*', 'lib/a/*', 'lib/a/one', 'lib/b/two', 'lib/b*', 'guide
 /** One step of an agent with other agents: it sends or reads messages, or reserves or releases files. */
 export function cooperate(context: CommandSender, agent: AgentId, generation: number): void {
   const { state } = context;
-  if (state === undefined || state.version < 4) return;
+  if (state === undefined) return;
   const draw = context.below(10);
   if (draw < 3) {
     const recipient = context.pick([agent, ...state.registry.inSwarm(crewSwarm)]);

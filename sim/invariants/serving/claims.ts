@@ -34,8 +34,6 @@ export class ClaimsModel {
   readonly #maxClaims: number;
   /** Oldest first. */
   readonly #open = new Set<OpenClaim>();
-  /** Claims of state version 1 without an answer. They may have closed and wait for a command, so nothing is judged. */
-  readonly #old = new Set<OpenClaim>();
   /** When the leader must have been told that a claim of the agent is gone. */
   readonly #reportMs = new Map<AgentId, number>();
   #hasCaughtUp = false;
@@ -67,26 +65,23 @@ export class ClaimsModel {
     const open = claims.open.bind(claims);
     claims.open = (request, done) => {
       const claim: OpenClaim = { ...request, untilMs: this.#clock.monotonicMs() + request.waitMs, isReported: false, replies: [] };
-      const [hasRoom, isOld] = [this.#hasRoomFor(claim), this.#replica.state.version < 2];
-      const isJudged = !isOld && this.#old.size === 0;
+      const hasRoom = this.#hasRoomFor(claim);
       this.#open.add(claim);
-      if (isOld) this.#old.add(claim);
       const withdraw = open(request, (answer) => {
         if (answer.ok) for (const { taskId, fence } of answer.value) this.#deliveries.onHanded(taskId, fence);
-        if (!isOld) this.#onAnswer(claim, answer.ok ? answer.value : undefined);
+        this.#onAnswer(claim, answer.ok ? answer.value : undefined);
         this.#close(claim);
         done(answer);
       });
-      if (isJudged)
-        this.#answered(claim.isReported === hasRoom, () => `${hasRoom ? 'refuses' : 'exceeds a limit with'} a claim of ${claim.agent}`);
+      this.#answered(claim.isReported === hasRoom, () => `${hasRoom ? 'refuses' : 'exceeds a limit with'} a claim of ${claim.agent}`);
       return () => {
-        if (this.#close(claim) && !isOld) this.#reportMs.set(claim.agent, 0);
+        if (this.#close(claim)) this.#reportMs.set(claim.agent, 0);
         withdraw();
       };
     };
     const failAll = claims.failAll.bind(claims);
     claims.failAll = (code, detail) => {
-      for (const claim of this.#open) if (!this.#old.has(claim)) this.#reportMs.set(claim.agent, 0);
+      for (const claim of this.#open) this.#reportMs.set(claim.agent, 0);
       failAll(code, detail);
       this.#answered(claims.isBehind && this.#open.size === 0, () => `goes on serving claims, although ${detail}`);
     };
@@ -196,15 +191,14 @@ export class ClaimsModel {
   }
 
   #close(claim: OpenClaim): boolean {
-    this.#old.delete(claim);
     return this.#open.delete(claim);
   }
 
   #reported(condition: boolean, detail: () => string): void {
-    if (this.#old.size === 0) hold(condition, 'claims-are-reported', () => `${this.#replica.id} ${detail()}`);
+    hold(condition, 'claims-are-reported', () => `${this.#replica.id} ${detail()}`);
   }
 
   #answered(condition: boolean, detail: () => string): void {
-    if (this.#old.size === 0) hold(condition, 'claims-are-answered', () => `${this.#replica.id} ${detail()}`);
+    hold(condition, 'claims-are-answered', () => `${this.#replica.id} ${detail()}`);
   }
 }

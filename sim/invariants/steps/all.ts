@@ -13,8 +13,6 @@ export class StepsHold implements Invariant {
   readonly name = '';
   readonly stepModel = new StepModel();
   readonly holders = new Holders();
-  /** The newest state version of the log. */
-  version = 0;
   /** The tasks that may have changed since the last comparison. */
   readonly #touched = new Set<StepState | undefined>();
 
@@ -27,7 +25,6 @@ export class StepsHold implements Invariant {
     const { stepModel } = this;
     // A repeat gets the result of the first time.
     if (result.index !== index || (!result.ok && isOfSender(result.failure.code))) return;
-    this.version = state.version;
     const own = 'task' in command && command.task !== undefined ? stepModel.of(command.task) : undefined;
     if (own !== undefined && isWrite(command) && state.tasks.get(own.id) !== undefined)
       for (const rule of stepRules) rule.onWrite?.(own, command, result, state);

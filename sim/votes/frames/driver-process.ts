@@ -119,6 +119,7 @@ export class DriverProcess {
         isRejoining: () => this.hasLostStore,
         readmittedBy: () => 0,
         appliedIndex: () => 0,
+        isBelowFloor: () => false,
         votes: {
           send: (to, frame) => listener.send(this, to, frame),
           budgets: new Budgets(clock),

@@ -119,7 +119,7 @@ async function sendMessage(node: NodeService, params: unknown, { by, header, sub
     approval,
     correlation: message.contextId || hash('sha256', `context ${key}`).slice(0, 32),
   };
-  const command = withContext({ node, header }, submissionFor(node, body, key, 'message.parts'));
+  const command = withContext(header, submissionFor(node, body, key, 'message.parts'));
   resultOf(await submit(command, key));
   if (configuration.returnImmediately === false && !waitsForApproval(await taskNamed(node, command.task, by)))
     await node.waitForTask(command.task, maxWaitMs, signal);

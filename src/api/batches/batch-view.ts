@@ -3,9 +3,7 @@ import { causeOf, withoutColours } from '../../contract/cause.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { hashedPart } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
-import { upgradeNeeded } from '../../state/versions.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import { shortError } from '../../tasks/history-records.ts';
 import { sourceView } from '../sources.ts';
@@ -15,8 +13,6 @@ type Viewer = Pick<NodeService, 'state' | 'cells'>;
 
 /** @throws QuorateError if this cluster can have no batch with this id. */
 export function checkBatchId(node: Viewer, id: string): void {
-  const { version } = node.state();
-  if (version < versionWith.rows) throw new QuorateError(upgradeNeeded('a batch', versionWith.rows, version));
   if (node.cells !== undefined && hashedPart(id) === id)
     throw new QuorateError(failure('invalid_argument', `a batch stays in one cell, so its id needs braces: {${id}}`));
 }

@@ -4,12 +4,10 @@ import type { ViewOf } from '../../contract/view.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { taskArgument, taskId } from '../../core/ids.ts';
 import { baseStep } from '../../core/source.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { Gap } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxRevivedRows } from '../../state/commands/revive-rows.ts';
 import { progressOfRow, revivalOf } from '../../state/revival.ts';
-import { upgradeNeeded } from '../../state/versions.ts';
 import type { StoredBatch } from '../../tasks/batches.ts';
 import { stepNamed } from '../../tasks/logbook.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
@@ -41,10 +39,9 @@ export async function retryRows(
 ): Promise<ViewOf<typeof changedRowsAnswer>> {
   const [{ states, row, from }, { submit }] = [request, context];
   const index = await beginningOf(node, ['retry', id, request], context);
-  const [batch, isChosen, { version }] = [batchNamed(node, id), rowTestFor(request), node.state()];
+  const batch = batchNamed(node, id);
+  const isChosen = rowTestFor(request);
   context.check({ batch: id });
-  if (from !== undefined && version < versionWith.wholeRows)
-    throw new QuorateError(upgradeNeeded('a retry of a batch from a step', versionWith.wholeRows, version));
   if (from === baseStep && row === undefined && request.cursor === 0 && batch.source !== undefined)
     await moveSourceOf('batch', id, context);
   if (from === undefined && states.every((state) => batch.counts[state] === 0)) return changedRowsView([], undefined);
@@ -57,7 +54,7 @@ export async function retryRows(
     if (!isTerminal(task.state)) unfinished.push(task);
     const was = failureOf(task);
     if (was === undefined || changedSince(task, index)) continue;
-    const refusal = isArchived ? refusalOfRevival(task, gaps, version) : undefined;
+    const refusal = isArchived ? refusalOfRevival(task, gaps) : undefined;
     if (refusal !== undefined) leftOut.push({ task, refusal });
     else if (isArchived) archived.push({ task, was });
     else present.push(task);
@@ -68,7 +65,7 @@ export async function retryRows(
     from === undefined ? undefined : rewind(node, unfinished, { from, index }, submit),
     changeEach(present, (task) => submit({ op: 'RetryTask', task: task.id, from: withStep.has(task) ? from : undefined })),
   ]);
-  const outcomes = [...retried, ...(await revive(batch, archived, { from, version }, submit)), ...leftOut];
+  const outcomes = [...retried, ...(await revive(batch, archived, from, submit)), ...leftOut];
   const failed = outcomes.filter(({ task, refusal }) => refusal === undefined && withStep.has(task)).length;
   return {
     ...changedRowsView([...outcomes, ...(rewound?.refused ?? [])], row === undefined ? cursorAfter(last, batch) : undefined),
@@ -95,26 +92,23 @@ async function rewind(
 }
 
 /** Refuses a row from the history if running it could repeat what it has done. */
-function refusalOfRevival(task: Task, gaps: readonly Gap[], version: number): Failure | undefined {
-  if (gaps.some(({ lastTs }) => lastTs >= (task.endedTs ?? 0)))
-    return failure('unavailable', 'it may have succeeded during a gap of the history; see quorate task rerun');
-  const { steps, checkpoint } = logbookOf(task);
-  if (version >= versionWith.wholeRows || (steps.length === 0 && checkpoint === undefined)) return undefined;
-  return upgradeNeeded('a retry of saved steps from the history', versionWith.wholeRows, version);
+function refusalOfRevival(task: Task, gaps: readonly Gap[]): Failure | undefined {
+  if (!gaps.some(({ lastTs }) => lastTs >= (task.endedTs ?? 0))) return undefined;
+  return failure('unavailable', 'it may have succeeded during a gap of the history; see quorate task rerun');
 }
 
 /** Rows that are refused together, for example as too large, are tried in halves. */
 async function revive(
   batch: StoredBatch,
   all: readonly ArchivedRow[],
-  { from, version }: { readonly from: string | undefined; readonly version: number },
+  from: string | undefined,
   submit: Submit,
 ): Promise<readonly RowOutcome[]> {
   const outcomes: RowOutcome[] = [];
   let { revivals } = batch;
   const send = async (some: readonly ArchivedRow[]): Promise<void> => {
     const rows = some.map(({ task, was }) => revivalOf(task, was));
-    const progress = version < versionWith.wholeRows ? undefined : some.map(({ task }) => progressOfRow(task));
+    const progress = some.map(({ task }) => progressOfRow(task));
     const cells = unlessBlank(some.map(({ task }) => task.extras?.cells ?? ''));
     const refusal = await refusalOfChange(submit({ op: 'ReviveRows', batch: taskId(batch.id), revivals, rows, progress, from, cells }));
     if (refusal?.code === 'version_mismatch') throw new QuorateError(failure('overloaded', refusal.detail));

@@ -1,10 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { rowContent } from '../../contract/row-content.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { ReusedAnswer } from '../../state/commands/submit-rows.ts';
-import { upgradeNeeded } from '../../state/versions.ts';
 import type { Submission } from '../../state/work-fields.ts';
 import type { StoredBatch } from '../../tasks/batches.ts';
 import { lastInGroup, rowOf } from '../../tasks/rows.ts';
@@ -34,9 +32,6 @@ export class EarlierAnswers {
 
   /** @throws QuorateError if rows like `model` can reuse nothing of the batch. */
   constructor(node: NodeService, id: string, model: Submission, caller: Parameters<typeof readRows>[3]) {
-    const { version } = node.state();
-    if (version < versionWith.reusedAnswers)
-      throw new QuorateError(upgradeNeeded('the reuse of answers', versionWith.reusedAnswers, version));
     this.#node = node;
     this.#batch = batchNamed(node, id);
     this.#model = model;

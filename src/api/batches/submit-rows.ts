@@ -4,7 +4,6 @@ import { checkTemplate, columnsOfPayload } from '../../contract/template.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import { lackInQueue } from '../../state/admission.ts';
 import { maxRowsLike, queueOfRows } from '../../state/commands/submit-rows.ts';
@@ -52,13 +51,12 @@ export async function submitRows(
   if (task.prompt !== undefined && body.cursor === undefined)
     checkTemplate(task.prompt, columns.length > 0 ? columns : [...new Set(body.payloads.flatMap(columnsOfPayload))]);
   const batch = body.cursor === undefined ? node.state().batches.get(id) : batchNamed(node, id);
-  const model = withBudget(withContext(submitter, submissionOf(taskId(id), { ...task, payload: null }, sha256)), budget);
+  const model = withBudget(withContext(submitter.header, submissionOf(taskId(id), { ...task, payload: null }, sha256)), budget);
   const cursor = body.cursor === undefined ? { sent: 0, digest: model.digest, closings: batch?.closings ?? 0 } : cursorIn(body.cursor);
   const earlier = reuse && new EarlierAnswers(node, reuse.batch, model, submitter);
   const { sent, closings } = cursor;
   const rows = chained(body, cursor);
-  const isExact = node.state().version >= versionWith.exactTables;
-  const trialOf = isExact && (body.trialOf ?? 0) > total ? body.trialOf : undefined;
+  const trialOf = (body.trialOf ?? 0) > total ? body.trialOf : undefined;
   if (batch !== undefined) throwIfRefused(inputConflict(batch, model.digest, total, closings));
   const existed = batch === undefined ? 0 : knownCount(batch, cursor, rows);
   const answer = (created: number) => ({
@@ -66,7 +64,6 @@ export async function submitRows(
     existed,
     cursor: [sent + existed + created, closings, (rows[existed + created - 1] ?? cursor).digest].join('.'),
     batch: batchView(node, batchNamed(node, id)),
-    warning: isExact || (body.cells ?? body.trialOf) === undefined ? undefined : inexactText,
   });
   const after = sent + existed;
   // A list may have lost all rows that were still expected. Then only its total is new.
@@ -76,8 +73,6 @@ export async function submitRows(
   const fitting = rows.slice(existed, existed + (await roomFor(submitter, model, rows.length - existed)));
   const { count, reused, models } = (await earlier?.take(fitting, reuse?.rows.slice(existed) ?? [])) ?? {};
   const added = fitting.slice(0, count);
-  // Without its formats, a workbook's numbers come back as text, which is no reason to refuse it during an upgrade.
-  const formats = node.state().version < versionWith.columnFormats ? undefined : body.formats;
   const result = await submit({
     op: 'SubmitRows',
     tasks: [model],
@@ -88,10 +83,10 @@ export async function submitRows(
     after,
     rows: added.map(({ payload, digest }) => ({ payload, digest })),
     budget,
-    formats,
+    formats: body.formats,
     reused,
     reusedModels: unlessBlank(models),
-    cells: isExact ? unlessBlank(added.map(({ cells }) => cells)) : undefined,
+    cells: unlessBlank(added.map(({ cells }) => cells)),
     trialOf,
   });
   // Another copy of the request was faster. The next request compares the rows.
@@ -99,9 +94,6 @@ export async function submitRows(
   throwIfRefused(result);
   return answer(added.length);
 }
-
-const inexactText =
-  "Until `quorate upgrade finish`, the cluster keeps neither the hidden decimals of a workbook nor the length of a trial's file";
 
 /** The budget belongs to the terms of a batch. So a repeat with another budget is refused, and not silently ignored. */
 function withBudget(model: Submission, budget: RowsRequest['budget']): Submission {

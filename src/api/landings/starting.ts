@@ -11,10 +11,8 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import { landingCapabilities, landingLimits, landingType } from '../../core/landing.ts';
 import { repositoryAmong, repositoryCapability } from '../../core/source.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
 import type { NodeService } from '../../node/service.ts';
-import { upgradeNeeded } from '../../state/versions.ts';
 import { ownNeedsOf } from '../../tasks/passing.ts';
 import { idOfRow } from '../../tasks/rows.ts';
 import { isTerminal, type Task } from '../../tasks/task.ts';
@@ -49,8 +47,6 @@ export async function startLanding(
   { batch, tasks, ...terms }: LandingRequest,
   context: RouteContext,
 ): Promise<ViewOf<typeof startedLandingAnswer>> {
-  const { version } = node.state();
-  if (version < versionWith.landings) throw new QuorateError(upgradeNeeded('a landing', versionWith.landings, version));
   const chosen = new Map<string, Chosen>();
   const skipped: { readonly id: string; readonly why: string }[] = [];
   for (const id of tasks ?? (await idsOfBatch(node, batch ?? '', context))) {

@@ -3,7 +3,6 @@ import type { ServerResponse } from 'node:http';
 import type { mcpAnswer, mcpAnswers } from '../../contract/answers/mcp.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { Room } from '../../intake/room.ts';
 import type { McpDoor, McpResult } from '../../mcp/calls.ts';
 import { handleOf, textInHandle } from '../../mcp/handles.ts';
@@ -182,10 +181,8 @@ function checkHeaders(message: RpcMessage, header: RouteContext['header']): void
 function byHandles(node: NodeService): McpIdentity {
   const key = async (): Promise<Uint8Array> => {
     if (node.state().handleKey === undefined) await node.readPoint('linearizable');
-    const { handleKey, version } = node.state();
+    const { handleKey } = node.state();
     if (handleKey !== undefined) return handleKey;
-    if (version < versionWith.handles)
-      throw new QuorateError(failure('upgrade_unfinished', `MCP needs state version 4; the cluster has ${version}`));
     throw new QuorateError(failure('unavailable', 'the cluster has just started, and has no key for handles yet'));
   };
   return {

@@ -1,5 +1,4 @@
 import { failure, QuorateError } from '../../core/errors.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { Gap, Lookup, RecordVisitor } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { attemptIn, bringsError, type PastAttempt } from '../../tasks/history-records.ts';
@@ -32,7 +31,6 @@ export class TaskRecords {
 
   /** Visits the records under a key, the newest first. */
   async lookup(lookup: Omit<Lookup, 'order'>, visit: RecordVisitor): Promise<void> {
-    if (this.#node.state().version < versionWith.history) return;
     // A flow takes thousands of lookups, and those in memory wait for nothing else.
     await this.#bounds.turn();
     const { gaps } = await this.#node.history.lookup({ ...lookup, order: 'newest' }, visit, this.#bounds);

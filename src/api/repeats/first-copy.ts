@@ -1,5 +1,4 @@
 import type { LogIndex } from '../../core/ids.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import { textHash } from '../../tasks/text-hash.ts';
 import { resultOf, type RouteContext } from '../route.ts';
@@ -13,8 +12,7 @@ export async function beginningOf(
   request: readonly unknown[],
   { idempotencyKey, submit, signal }: Pick<RouteContext, 'idempotencyKey' | 'submit' | 'signal'>,
 ): Promise<LogIndex> {
-  // Before this, the node may not know the cluster's state version.
   const { index } = await node.readPoint('linearizable', { signal });
-  if (idempotencyKey === undefined || node.state().version < versionWith.repeatableRequests) return index;
+  if (idempotencyKey === undefined) return index;
   return resultOf(await submit({ op: 'BeginRequest', hash: textHash(JSON.stringify(request)) }, idempotencyKey)).index;
 }

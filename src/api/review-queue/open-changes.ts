@@ -1,7 +1,6 @@
 import { landingNoteSchema } from '../../contract/landing.ts';
 import type { OpenChange } from '../../contract/reviews.ts';
 import { jsonIn } from '../../core/parse-json.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { byText } from '../../core/text-order.ts';
 import type { Gap } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -69,14 +68,14 @@ export class OpenChanges {
   }
 
   async #catchUp(bounds: ReadBounds): Promise<void> {
-    const [{ version, history }, ts] = [this.#node.state(), this.#node.logTs()];
+    const [{ history }, ts] = [this.#node.state(), this.#node.logTs()];
     const isGapDue = this.#gaps.length > 0 && ts - this.#begunTs > gapRecheckMs;
     if (history.erasedIndex !== this.#erasedIndex || isGapDue) {
       this.#candidates.clear();
       [this.#cursor, this.#erasedIndex, this.#begunTs, this.#cutTs, this.#gaps] = [undefined, history.erasedIndex, ts, 0, []];
     }
     const last = history.to - 1;
-    if (version < versionWith.history || last < history.from || last === this.#cursor) return;
+    if (last < history.from || last === this.#cursor) return;
     const lookup = { key: changesGroup, order: 'oldest', full: false, cursor: this.#cursor } as const;
     const { gaps } = await this.#node.history.lookup(lookup, (record) => this.#take(record), bounds);
     this.#gaps = [...this.#gaps, ...gaps];

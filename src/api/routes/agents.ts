@@ -24,7 +24,6 @@ import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { broadcastBody, swarmParams, swarmsQuery } from '../../contract/requests/swarms.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId, taskId as taskIdOf } from '../../core/ids.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
 import { seatView } from '../../node/work/seat-views.ts';
 import { registrationLength } from '../../registry/agent.ts';
@@ -240,7 +239,6 @@ export const agentRoutes = (node: NodeService): Route[] => [
         throw error;
       });
       const fences = claimed.map(({ fence }) => fence);
-      // Before state version 5, the log names no node that could take a named task back.
       const takeBack = (): void => (wanted === undefined ? node.takeBack(agent, fences, false) : node.release(claimed, false));
       // Before the log has that they arrived: after that, each return brings a task closer to its end.
       if (!reserve(answerBytes(claimed))) {
@@ -336,7 +334,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
       const begun = await beginningOf(node, ['drain', name, withinMs], { idempotencyKey, submit, signal });
       // Thousands of requests may get their read point together.
       await turn();
-      const { registry, seats, version } = node.state();
+      const { registry, seats } = node.state();
       const members = [...registry.inSwarm(name)].toSorted().flatMap((agent) => registry.get(agent) ?? []);
       const all = members.flatMap(({ id, state, generation }) => (state === 'down' || generation > begun ? [] : { agent: id, generation }));
       for (const { agent } of all) check({ agent });
@@ -344,12 +342,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
       let index = begun;
       const drain = async ({ agent, generation }: (typeof all)[number]): Promise<void> => {
         // One that has left or was replaced meanwhile is rejected.
-        const result = await submit({
-          op: 'DrainAgent',
-          agent,
-          generation: version < versionWith.drainByGeneration ? undefined : generation,
-          withinMs,
-        });
+        const result = await submit({ op: 'DrainAgent', agent, generation, withinMs });
         if (result.ok) agents.push(agent);
         index = Math.max(index, result.index);
       };
@@ -387,8 +380,7 @@ async function received(
   submit: Submit,
   takeBack: () => void,
 ): Promise<readonly HandedTask[]> {
-  // In state version 1, the node has started them.
-  if (items.length === 0 || node.state().version < versionWith.namedDeliverer) return items;
+  if (items.length === 0) return items;
   const tasks = items.map(({ taskId: task, fence }) => ({ task, fence }));
   const release = (): void => node.release(items, false);
   const confirm = async (onRefused: () => void): Promise<boolean> => {

@@ -5,12 +5,9 @@ import { noQuery } from '../../contract/requests/general.ts';
 import { keyListQuery, keyQuery } from '../../contract/requests/keys.ts';
 import { endQuery, lockParams, ticketBody, ticketParams, turnQuery } from '../../contract/requests/locks.ts';
 import type { ViewOf } from '../../contract/view.ts';
-import { QuorateError } from '../../core/errors.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
 import { lockBounds } from '../../state/bounds.ts';
 import { keptUntilTs, type Lock, type Ticket } from '../../state/locks.ts';
-import { upgradeNeeded } from '../../state/versions.ts';
 import { fenceOf } from '../../tasks/task.ts';
 import { indexHeader, type Ok, resultOf, route, type Route } from '../route.ts';
 import { dateOf, fitting } from '../views.ts';
@@ -49,8 +46,6 @@ export const lockRoutes = (node: NodeService): Route[] => [
     handle: async ({ params: { name }, query: { consistency, index, wait }, read, check, signal }) => {
       check({ keys: [name] });
       await read(consistency);
-      const { version } = node.state();
-      if (version < versionWith.locks) throw new QuorateError(upgradeNeeded('a lock', versionWith.locks, version));
       if (index !== undefined) {
         await node.locks.waitForChange(name, index, wait, signal, consistency);
         await read(consistency);

@@ -3,7 +3,6 @@ import { noQuery, readQuery } from '../../contract/requests/general.ts';
 import { machineBody, machineParams } from '../../contract/requests/machines.ts';
 import type { Listed } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { createClientToken } from '../../node/client-token.ts';
 import type { NodeService } from '../../node/service.ts';
 import { operatorId, tokensEndingWith } from '../../state/tokens.ts';
@@ -57,15 +56,12 @@ export const machineRoutes = (node: NodeService): Route[] => [
     answers: { 200: revokedMachineAnswer },
     handle: async ({ params: { name }, by, check, submit, signal }) => {
       await node.readPoint('linearizable', { signal });
-      const { tokens, members, version } = node.state();
+      const { tokens, members } = node.state();
       const held = tokens.ofMachine(name).map(({ id }) => id);
-      // The caller's own token goes last, because the log takes no command of a revoked one.
-      const revoke = async (ids: readonly string[]): Promise<void> => {
-        for (const token of ids.toSorted((a, b) => Number(a === by) - Number(b === by)))
-          resultOf(await submit({ op: 'RevokeToken', token }));
-      };
       if (held.includes(by ?? '')) {
-        await revoke(held);
+        // The caller's own token goes last, because the log takes no command of a revoked one.
+        for (const token of held.toSorted((a, b) => Number(a === by) - Number(b === by)))
+          resultOf(await submit({ op: 'RevokeToken', token }));
         return { body: { name } };
       }
       check({}, 'admin');
@@ -73,13 +69,7 @@ export const machineRoutes = (node: NodeService): Route[] => [
       const hasInvited = [...members.tokens()].some(([, { madeOn }]) => madeOn === name);
       if (ending.length === 0 && !hasInvited && node.status().members.every((member) => member.name !== name))
         throw new QuorateError(failure('not_found', `there is no machine ${name}`));
-      if (version >= versionWith.rightsEndWithMachine) {
-        resultOf(await submit({ op: 'RevokeMachine', machine: name }));
-      } else {
-        // Such a state doesn't know whose a join token is.
-        resultOf(await submit({ op: 'RevokeJoinTokens' }));
-        await revoke(ending);
-      }
+      resultOf(await submit({ op: 'RevokeMachine', machine: name }));
       return { body: { name } };
     },
   }),

@@ -6,11 +6,10 @@ import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { instructionsLength } from '../../core/instructions.ts';
 import { weightOfJson } from '../../core/json-text.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Schedule } from '../../state/schedules.ts';
 import { hasDefault, queuedFields } from '../../state/work-fields.ts';
-import { CronDates, withClosedSteps } from '../../tasks/cron.ts';
+import { CronDates } from '../../tasks/cron.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { submissionFor } from '../submitting.ts';
 import { shownJson } from '../text.ts';
@@ -63,12 +62,9 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
       const schedule = { ...given, overlap: given.overlap ?? (given.missed === 'all' ? 'queue' : 'skip') };
       const tasks = [submissionFor(node, { ...task, id: node.cells === undefined ? name : `{${name}}` }, undefined, 'task.payload')];
       const nextTs = firstDate(schedule, node.logTs());
-      // Earlier state versions take a repeat with a later first date for another request, and refuse it.
-      const key = node.state().version < versionWith.repeatableRequests ? undefined : idempotencyKey;
-      const cron = node.state().version < versionWith.openCronSteps ? withClosedSteps(schedule.cron) : schedule.cron;
-      let { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, cron, tasks, nextTs }, key));
+      let { index } = resultOf(await submit({ op: 'PutSchedule', name, ...schedule, tasks, nextTs }, idempotencyKey));
       if (paused !== undefined && paused !== scheduleNamed(node, name).paused)
-        index = resultOf(await submit({ op: 'PauseSchedule', schedule: name, paused }, key && `${key}/paused`)).index;
+        index = resultOf(await submit({ op: 'PauseSchedule', schedule: name, paused }, idempotencyKey && `${idempotencyKey}/paused`)).index;
       return { headers: indexHeader(index), body: scheduleView(scheduleNamed(node, name)) };
     },
   }),

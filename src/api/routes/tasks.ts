@@ -28,7 +28,6 @@ import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
 import { baseStep } from '../../core/source.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { testOf } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
 import { maxResultLength } from '../../state/bounds.ts';
@@ -58,14 +57,21 @@ export const taskRoutes = (node: NodeService): Route[] => [
     query: submitQuery,
     body: tasksBody,
     answers: { 200: submittedAnswer, 201: taskChangeAnswer },
-    handle: ({ body, query: { wait = 0 }, idempotencyKey, header, submit, by, signal, turn, keep }) => {
+    handle: ({
+      body,
+      query: { wait = 0 },
+      idempotencyKey,
+      header,
+      submit,
+      by,
+      signal,
+      turn,
+      keep,
+    }): Promise<AnswerTo<{ 200: typeof submittedAnswer; 201: typeof taskChangeAnswer }>> => {
       // One task that waits for room keeps the commands and results of all others.
       if (Array.isArray(body)) keep(body.length * submissionBytes);
       const submitter = { node, submit, by, key: idempotencyKey, header, waitMs: wait, signal };
-      const send = (): Promise<AnswerTo<{ 200: typeof submittedAnswer; 201: typeof taskChangeAnswer }>> =>
-        Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn);
-      // An old state version drops fields, and this node may only have missed the upgrade.
-      return node.state().version < versionWith.queues ? node.readPoint('linearizable', { signal }).then(send) : send();
+      return Array.isArray(body) ? submitMany(submitter, body) : submitOne(submitter, body, turn);
     },
   }),
   route({

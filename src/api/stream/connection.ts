@@ -2,7 +2,6 @@ import type { Timers } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, type NodeId, taskId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { BeatAnswer, NodeService } from '../../node/service.ts';
 import type { Subject } from '../../state/subject.ts';
@@ -43,6 +42,7 @@ import { Handovers } from './handovers.ts';
 import { Replies } from './replies.ts';
 import { ResultWaits } from './result-waits.ts';
 import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from '../../intake/stream-room.ts';
+import { floorRefusal } from '../../state/versions.ts';
 
 /** Limit on the unanswered requests of one connection: as many as one session may have in flight. */
 const maxInFlight = 16_384;
@@ -287,6 +287,9 @@ export class ClientConnection {
       );
       return;
     }
+    const belowFloor = floorRefusal(this.#node.state().version);
+    // A subscription only waits there. Its refusal by all nodes would end a watch for good.
+    if (belowFloor !== undefined && kind !== 'status' && kind !== 'sub') return this.#replies.send(failureReply(id, belowFloor));
     if (this.#writes + this.#requests.size >= maxInFlight) {
       this.#replies.send(
         failureReply(id, failure('overloaded', `too many requests in flight on this stream; the limit is ${maxInFlight}`)),
@@ -483,7 +486,7 @@ export class ClientConnection {
       throw new QuorateError(
         failure('overloaded', `too many new sessions on this stream; the limit is ${maxSessions} in ${pingMs / 1000} s`),
       );
-    const by = this.#node.state().version < versionWith.tokens ? undefined : this.#caller.id;
+    const by = this.#caller.id;
     if (!this.#node.state().sessions.knows(nonce, by)) {
       if (!this.#room.sessions.take(0))
         throw new QuorateError(failure('overloaded', 'too many new sessions at this node; use another node or retry later'));

@@ -7,6 +7,7 @@ import { backgroundTimers, systemClock } from '../../core/system-time.ts';
 import { wrongCell } from '../../state/cells.ts';
 import { maxStreamMessageBytes } from '../../wire/stream.ts';
 import type { BrowserGuard } from '../port/access.ts';
+import { awaitsFloor, reachFloor } from '../below-floor.ts';
 import { type Access, anyone, bearerOf, type Caller } from '../callers.ts';
 import { isAnswering } from '../port/client-port.ts';
 import { ClientConnection } from './connection.ts';
@@ -75,8 +76,13 @@ export function attachStream(server: Server, node: NodeService, { guard, owners,
     };
     const refused = guard(request) ?? upgradeRefusal(request, node);
     if (refused !== undefined) return refuse(refused);
-    const accept = (caller: Caller): void =>
+    const open = (caller: Caller): void =>
       sockets.handleUpgrade(request, socket, head, (client) => serve(client, socket, caller, sourceOf(request.socket.remoteAddress)));
+    const accept = (caller: Caller): void => {
+      if (!awaitsFloor(node, '/v1/stream')) return open(caller);
+      // It opens in either case, because a client shows the refusal of a request, but only the status of a handshake.
+      return void Promise.allSettled([reachFloor(node)]).then(() => open(caller));
+    };
     if (owners !== undefined)
       return Promise.resolve(owners.isOwn(request.socket)).then((isOwn) => (isOwn ? accept(anyone) : refuse(foreignUser)));
     if (!access.asksFor('token')) return accept(anyone);

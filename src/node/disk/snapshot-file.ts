@@ -146,6 +146,7 @@ export interface SnapshotContents {
    * `ClusterState.hash`.
    */
   readonly stateHash: string;
+  readonly stateVersion: number;
   /** The number of records that the log had made for the history. */
   readonly historyTo: number;
   /** Undefined if the file has only the state. */
@@ -160,14 +161,16 @@ export async function inspectSnapshot(source: AsyncIterable<Uint8Array>): Promis
   const counts: Record<string, number> = { key: 0, task: 0, agent: 0, session: 0 };
   const hash = createHash('sha256');
   let historyTo = 0;
+  let stateVersion = 1;
   const { header, history: rest } = await eachRecord(source, (record) => {
     historyTo = historyEndIn(record) ?? historyTo;
+    if (record[0] === 'state') stateVersion = Number(record[4] ?? stateVersion);
     hash.update(lineOf(record));
     const kind = record[0] === 'sibling' ? 'task' : String(record[0]);
     if (!framing.has(kind)) counts[kind] = (counts[kind] ?? 0) + 1;
   });
   const history = rest && (await readHistoryFile(rest, { ...header, to: historyTo }));
-  return { header, counts, stateHash: hash.digest('hex'), historyTo, history };
+  return { header, counts, stateHash: hash.digest('hex'), stateVersion, historyTo, history };
 }
 
 /** The position at which the history ends, if this record tells it. */

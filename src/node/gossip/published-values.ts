@@ -2,13 +2,11 @@ import { type AgentValues, isValueName, type ValueChanges, valueLimits } from '.
 import type { Clock } from '../../core/clock.ts';
 import { type Failure, failure } from '../../core/errors.ts';
 import { type AgentId, agentId, isName, type NodeId } from '../../core/ids.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { removerOf, resolve, type Sibling } from '../../gossip/entry.ts';
 import type { MayWrite } from '../../gossip/gossip.ts';
 import { Budgets } from '../../intake/budgets.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
-import { upgradeNeeded } from '../../state/versions.ts';
 import type { GossipDriver } from './driver.ts';
 
 interface PublishedValuesParts {
@@ -100,9 +98,7 @@ export class PublishedValues {
   }
 
   #refusalOf(agent: Registration, changes: ValueChanges): Failure | undefined {
-    const { self, state } = this.#parts;
-    const { version } = state();
-    if (version < versionWith.agentValues) return upgradeNeeded('a published value', versionWith.agentValues, version);
+    const { self } = this.#parts;
     const names = Object.keys(changes);
     // Gossip may be ahead of this node's log, and a write would replace the value of the new registration.
     if (names.some((name) => this.#siblingsOf(agent.id, name).some(({ generation }) => generation > agent.generation)))

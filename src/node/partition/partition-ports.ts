@@ -44,7 +44,6 @@ export interface PartitionView extends Tallies {
   /** Undefined for an unknown or deleted task. */
   readonly hold: (task: TaskId) => Hold | undefined;
   readonly appliedIndex: LogIndex;
-  readonly stateVersion: number;
 }
 
 export interface PartitionPorts {
@@ -171,7 +170,6 @@ export function partitionView(
       return found && { fence: found.fence, agent: found.agent, hasEnded: isTerminal(found.state) };
     },
     appliedIndex,
-    stateVersion: state.version,
   };
 }
 

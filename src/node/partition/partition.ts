@@ -1,7 +1,6 @@
 import { byzantineQuorum } from '../../byzantine/quorum.ts';
 import { directMembers } from '../../core/direct-members.ts';
 import type { NodeId } from '../../core/ids.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { Detector } from '../../detector/detector.ts';
 import { fittingDetector } from '../../detector/fitting-detector.ts';
 import { adoptionHeartbeats } from '../../detector/link-detector.ts';
@@ -550,7 +549,6 @@ export class Partition {
       part: () => this.#part(view),
       class: this.history.unreported?.class ?? 'none',
       sides: this.history.unreported?.sides ?? [],
-      mayTellSide: view.stateVersion >= versionWith.toldSides,
       detectedMs: this.history.unreported?.detectedMs ?? 0,
       unixMs: this.#ports.clock.unixMs(),
     };

@@ -8,7 +8,7 @@ import type { Adverts } from './adverts.ts';
 const oldLifeMs = 10_000;
 /** Added to the size of a relayed frame, because its receiver checks a signature at the expense of the relay. */
 const frameBytes = 3072;
-/** Numbers from here on name the sender's newest advert. Release 0.1.0 counts from 1. */
+/** Numbers from here on name the sender's newest advert. */
 const firstDated = 2 ** 52;
 
 /** The lowest number of a frame that is signed after the advert with this number. */
@@ -63,7 +63,7 @@ export class Relays {
     // The direct link has worked since. Otherwise a relay could keep a leader's heartbeats, and prevent an election
     // with them when that leader is dead.
     const advert = this.#adverts?.directOf(from);
-    if (advert?.boot === boot && seq >= firstDated && seq < firstSeqAfter(advert.seq)) return false;
+    if (advert?.boot === boot && seq < firstSeqAfter(advert.seq)) return false;
     const last = this.#last.get(from);
     if (last !== undefined && boot === last.boot && seq <= last.seq) return false;
     // The sender's boot number may have been set back. Frames of an earlier start are in flight for no longer than

@@ -1,10 +1,8 @@
 import type { NodeId } from '../../core/ids.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { SplitClass, View } from '../../partition/classify.ts';
 import { isClean } from '../../placement/autopilot.ts';
 import { defaultPolicy, modes } from '../../placement/policy.ts';
 import { stateOf } from '../../placement/finding.ts';
-import { beforeAutopilot } from '../../replica/leader/autopilot.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { AutopilotReport } from '../../wire/autopilot.ts';
 import type { AutopilotStatus } from './autopilot-status.ts';
@@ -15,16 +13,17 @@ import { family } from '../telemetry/work-metrics.ts';
 
 const shownExchanges = 20;
 
-/** Asks the leader. Before state version 5 it may be of a release that can't read the question. */
+/** Asks the leader. */
 export async function askAutopilot(
   replica: Replica,
   peers: Pick<Peers, 'infoOf' | 'nameOf'>,
   { timeoutMs, signal }: RequestBounds,
 ): Promise<AutopilotStatus> {
-  const { reason, detail, exchange, members } =
-    replica.state.version < versionWith.autopilot
-      ? beforeAutopilot
-      : await settle<AutopilotReport>((done) => replica.requests.ask({ kind: 'autopilot' }, timeoutMs, done), signal, false);
+  const { reason, detail, exchange, members } = await settle<AutopilotReport>(
+    (done) => replica.requests.ask({ kind: 'autopilot' }, timeoutMs, done),
+    signal,
+    false,
+  );
   const { autopilot = defaultPolicy, exchanges } = replica.state.placement;
   const nameOf = (node: NodeId): string => peers.nameOf(node) ?? node;
   return {

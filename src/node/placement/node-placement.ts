@@ -2,7 +2,6 @@ import type { Clock } from '../../core/clock.ts';
 import type { NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import { permitOf } from '../../core/permit.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { type Layout, leadsLast, rankOf } from '../../placement/layout.ts';
 import { type Contender, LeaderChoice, type LeaderMove, orderOfCandidates, type Outlook } from '../../placement/leader-choice.ts';
 import { defaultPolicy } from '../../placement/policy.ts';
@@ -122,14 +121,14 @@ export class NodePlacement {
   /** Stores the labels of the settings if the log has others. Only a voter may write the record of a member. */
   #label(nowMs: number): void {
     const { replica, peers, labels } = this.#ports;
-    const { id, raft, state } = replica;
+    const { id, raft } = replica;
     const own = peers.infoOf(id);
     if (labels === undefined || own === undefined || nowMs < this.#labelDueMs) return;
     const { lead, ...kept } = own.labels ?? {};
     // A person's promotion or demotion outlasts the role `auto`.
     const wanted = kept['voting'] === undefined ? labels : { ...labels, voting: kept['voting'] };
     if (lead === wanted.lead && Object.entries(wanted).every(([name, value]) => own.labels?.[name] === value)) return;
-    if (state.version < versionWith.memberLabels || raft.leader === undefined || !raft.configuration.voters.includes(id)) return;
+    if (raft.leader === undefined || !raft.configuration.voters.includes(id)) return;
     this.#labelDueMs = nowMs + readPauseMs;
     // The record has its addresses and its role too, which must be the newest.
     replica.requests.read('linearizable', readPauseMs, (answer) => {

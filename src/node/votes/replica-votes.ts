@@ -1,6 +1,7 @@
 import type { NodeId } from '../../core/ids.ts';
 import type { Guard } from '../../replica/guarded/guard.ts';
 import type { Replica } from '../../replica/replica.ts';
+import { floorVersion } from '../../state/versions.ts';
 import type { VoteRecord } from '../../storage/store.ts';
 import type { VotePorts } from '../../voting/context.ts';
 import { VoteEpochs } from '../../voting/vote-epochs.ts';
@@ -50,6 +51,7 @@ export function votesBeside(parts: ReplicaVotesParts, records: readonly VoteReco
       isRejoining: () => replica.raft.status().rejoining.kind === 'lost-disk',
       readmittedBy: () => replica.raft.status().rejoinedAt ?? replica.raft.commitIndex,
       appliedIndex: () => replica.appliedIndex,
+      isBelowFloor: () => replica.state.version < floorVersion,
       votes: {
         ...ports,
         isReachable: (node) => replica.links.isReachable(node, clock.monotonicMs()),

@@ -5,7 +5,6 @@ import { faultTolerance } from '../../byzantine/quorum.ts';
 import type { Timers } from '../../core/clock.ts';
 import { equalBytes } from '../../core/bytes.ts';
 import type { Logger } from '../../core/logger.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { commitOf } from '../../crypto/sealed-records.ts';
 import { bytesOfText, type EpochVoters, handShare, openShare, textOfBytes } from '../../crypto/sealed-value.ts';
 import { createSealKey, type SealKey } from '../../crypto/sealing.ts';
@@ -15,6 +14,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Requests } from '../../replica/requests/requests.ts';
 import type { Command } from '../../state/commands.ts';
 import { handedText, haveSameHolders, isOwnKey, isPlain, sealKeyText } from '../../state/secrets.ts';
+import { floorVersion } from '../../state/versions.ts';
 import { readIfThere, writeDurably } from '../../storage/files.ts';
 import { nextMove } from './moving-share.ts';
 
@@ -147,6 +147,7 @@ export class ShareHolder {
   }
 
   async #work(): Promise<void> {
+    if (this.#parts.replica.state.version < floorVersion) return;
     await this.#announce();
     await this.#answerReaders();
     await this.#followMembers();
@@ -162,7 +163,7 @@ export class ShareHolder {
     const { id: node, state, raft } = replica;
     const known = state.secrets.keyOf(node);
     const publicKey = textOfBytes(key.publicKey);
-    if (state.version < versionWith.sealedSecrets || raft.configuration.voters.length < minVoters || known?.key === publicKey) return;
+    if (raft.configuration.voters.length < minVoters || known?.key === publicKey) return;
     const record = { node, generation: known === undefined ? await this.#firstGeneration() : known.generation + 1, key: publicKey };
     await this.#submit({ op: 'PutSealKey', ...record, signature: textOfBytes(sign(sealKeyText(record))) });
   }
@@ -210,8 +211,7 @@ export class ShareHolder {
   }
 
   #epochs(): readonly EpochVoters[] {
-    const { state, guard } = this.#parts.replica;
-    return state.version < versionWith.sharesByEpoch ? [] : (guard?.voters ?? []);
+    return this.#parts.replica.guard?.voters ?? [];
   }
 
   #forget(approval: Approval): void {

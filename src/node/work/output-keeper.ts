@@ -1,7 +1,6 @@
 import { AgingMap } from '../../core/aging-map.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { TaskId } from '../../core/ids.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { TokenBucket } from '../../core/token-bucket.ts';
 import { maxOutputBytes, maxOutputHeadBytes } from '../../state/bounds.ts';
 import type { CommandOf } from '../../state/commands.ts';
@@ -89,9 +88,7 @@ export class OutputKeeper {
     const phase = { is: 'gathering', untilMs: this.#ports.clock.monotonicMs() + firstWaitMs } as const;
     const written = this.#take(fence) ?? { task, fence, output: new AttemptOutput(), loggedEnd: 0, phase };
     written.output.add(pieceOf(offset ?? written.output.end, text));
-    // Nodes of earlier releases ask once, and expect the end.
-    if (this.#ports.state().version < versionWith.history) written.output.dropHead();
-    else this.#unlogged.set(fence, written);
+    this.#unlogged.set(fence, written);
     this.#put(written);
     while (this.#totalBytes > maxTotalBytes) this.#evict(this.#written.oldest ?? fence);
     this.advance(fence);

@@ -42,8 +42,6 @@ export interface HealFacts {
   readonly class: SplitClass;
   /** This node's side comes first. */
   readonly sides: readonly (readonly NodeId[])[];
-  /** False while a member may run a release that can't read a side in `Mended`. */
-  readonly mayTellSide: boolean;
   /** Milliseconds from the first loss to a stable class; 0 before. */
   readonly detectedMs: number;
   readonly unixMs: number;
@@ -240,7 +238,7 @@ export class Heal {
       if (this.#isSettled(course, facts, nowMs)) this.#settle(course, facts, nowMs);
     } else if (facts.leader !== undefined && nowMs - course.toldMs >= resendMs) {
       course.toldMs = nowMs;
-      const side = facts.mayTellSide ? facts.sides[0] : undefined;
+      const [side] = facts.sides;
       const mended: Mended = { type: 'Mended', heal: course.number, forMs: nowMs - course.startMs, part: facts.part() };
       this.#send(facts.leader, side === undefined ? mended : { ...mended, side });
     }

@@ -2,11 +2,11 @@ import { empty } from '../../core/empty.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
 import { permitOf } from '../../core/permit.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { approves, isClean, type MemberView, type Observed, plan, type LeaderView } from '../../placement/autopilot.ts';
 import { defaultPolicy } from '../../placement/policy.ts';
 import { type Exchange, stateOf, type Finding } from '../../placement/finding.ts';
 import { isJoint, members } from '../../raft/configuration.ts';
+import { floorVersion } from '../../state/versions.ts';
 import type { AutopilotReport } from '../../wire/autopilot.ts';
 import type { Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
@@ -27,9 +27,6 @@ const hourMs = 3_600_000;
 const maxAsking = 16;
 /** Time between two searches for an approved exchange, and between two tries of one that was refused. */
 const pauseMs = 1000;
-const unfinished: Finding = { reason: 'upgrade', detail: 'autopilot needs state version 5; run `quorate upgrade finish`' };
-/** The report of a cluster whose members may not know autopilot. */
-export const beforeAutopilot: AutopilotReport = { ...unfinished, members: [] };
 const voting =
   'the members have to approve the exchange: see `quorate vote list`. Nodes with votes-auto-approve = "autopilot" need no person for it';
 
@@ -100,12 +97,12 @@ export class Autopilot {
     const passedMs = Math.max(1, Math.round(Math.min(nowMs - this.#lookedMs, 2 * heartbeatMs)));
     this.#lookedMs = nowMs;
     this.#health.look(passedMs, nowMs);
-    if (!leader.isServing) return;
+    if (!leader.isServing || applier.state.version < floorVersion) return;
     this.#servedMs += passedMs;
     this.#watchSplit(passedMs);
     if (this.#isSettled(nowMs)) return;
     this.#decided = { index: applier.index, atMs: nowMs };
-    const report = applier.state.version < versionWith.autopilot ? beforeAutopilot : this.#decide(nowMs);
+    const report = this.#decide(nowMs);
     this.#report = report;
     this.#tell(report);
     for (const respond of [...this.#asking.values()].flat()) respond({ kind: 'autopilot', ...report });

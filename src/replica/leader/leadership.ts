@@ -1,12 +1,11 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { nonceOf } from '../../core/random.ts';
 import type { Sizes } from '../../core/sizes.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { priceOfCertificate, prices } from '../../intake/budgets.ts';
 import { members } from '../../raft/configuration.ts';
-import { type Command, notYetKnown } from '../../state/commands.ts';
+import { type Command } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
-import { newestVersion } from '../../state/versions.ts';
+import { floorVersion } from '../../state/versions.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
 import { indexOfFence } from '../../tasks/task.ts';
@@ -29,7 +28,7 @@ import { type DispatchParts, Dispatch } from '../work/dispatch.ts';
 import { Membership } from './membership.ts';
 import { FirstReplies } from './first-replies.ts';
 import { CommitTimes, replicationOf } from './replication.ts';
-import { refusalOfSender } from '../senders.ts';
+import { refusalBelowFloor, refusalOfSender } from '../senders.ts';
 import { RoleKeeper } from './role-keeper.ts';
 import { Timetable } from './timetable.ts';
 import { auditCommand, Upgrade } from './upgrade.ts';
@@ -56,6 +55,9 @@ const isVerdict = (reply: Reply): boolean => reply.kind === 'failure' || (reply.
  * everything committed before it. Each question waits until then, and until the leader has applied what was committed
  * when it arrived. The node that asks may have applied it already, and its agents know of it. All state here is lost
  * with the leadership.
+ *
+ * Below the floor of state versions it only keeps the members and raises the version. No client is served then, so the
+ * times of agents, leases, keys and tickets begin only at the floor.
  */
 export class Leader {
   /** Every node keeps what is learned there. */
@@ -80,6 +82,8 @@ export class Leader {
   readonly #upgrade: Upgrade;
   readonly #propose: Propose;
   #hasProposedKey = false;
+  /** True while this node serves as the leader, and its state has reached the floor. */
+  #isWorking = false;
   /** Questions that wait, and the index that must be applied before each. */
   #early: { readonly from: NodeId; readonly id: number; readonly question: Question; readonly index: LogIndex }[] = [];
 
@@ -131,19 +135,25 @@ export class Leader {
 
   /** Starts serving. */
   begin(nowMs: number): void {
+    this.#beginWork(nowMs);
+    this.#membership.begin(nowMs);
+    this.#commitTimes.note(this.#context.raft.commitIndex, nowMs);
+    this.#answerEarly(nowMs);
+  }
+
+  #beginWork(nowMs: number): void {
     const { id, raft, applier, placing } = this.#context;
-    if (applier.state.version >= versionWith.termsInLog)
-      this.#propose({ op: 'BeginTerm', node: id, name: placing?.infoOf(id)?.name ?? id, term: raft.term });
+    if (applier.state.version < floorVersion) return;
+    this.#isWorking = true;
+    this.#propose({ op: 'BeginTerm', node: id, name: placing?.infoOf(id)?.name ?? id, term: raft.term });
     this.#dispatch.begin(applier.state, nowMs);
     this.#keyTimers.begin();
     this.#ticketTimers.begin();
-    this.#membership.begin(nowMs);
-    this.#commitTimes.note(raft.commitIndex, nowMs);
-    this.#answerEarly(nowMs);
   }
 
   /** Stops serving. Clients retry with the next leader. */
   end(): void {
+    this.#isWorking = false;
     this.#hasProposedKey = false;
     this.#dispatch = new Dispatch(this.#dispatchParts);
     this.memory.forget();
@@ -166,8 +176,7 @@ export class Leader {
 
   /** Begins an audit. Returns its index, or undefined if this node can't propose one. */
   audit(): LogIndex | undefined {
-    const { leader, applier } = this.#context;
-    return leader.isServing && notYetKnown(auditCommand, applier.state.version) === undefined ? this.#propose(auditCommand) : undefined;
+    return this.#isWorking ? this.#propose(auditCommand) : undefined;
   }
 
   /** Drops the waiting questions, because this node doesn't lead any more. */
@@ -223,7 +232,7 @@ export class Leader {
   #judge(from: NodeId, id: number, question: Question, nowMs: number, respond: (reply: Reply) => void): void {
     const { raft, turns, applier } = this.#context;
     const confirm = (reply: Reply): void => this.#onceConfirmed(() => respond(reply));
-    const refusal = refusalOfSender(this.#context, from, question);
+    const refusal = refusalBelowFloor(question, applier.state.version) ?? refusalOfSender(this.#context, from, question);
     // The repeat of a voter that asked for its own demotion comes from a learner.
     if (refusal !== undefined && question.kind === 'members' && isInForce(raft.configuration, question.change))
       confirm({ kind: 'members', configuration: raft.configuration });
@@ -233,8 +242,7 @@ export class Leader {
       this.#membership.answer(from, question, nowMs, isInForce(raft.configuration, question.change) ? confirm : respond);
     else if (question.kind === 'transfer')
       this.#membership.answer(from, question, nowMs, (reply) => (reply.kind === 'transfer' ? confirm(reply) : respond(reply)));
-    else if (question.kind === 'upgrade')
-      this.#upgrade.answer(question, from, nowMs, (reply) => respond(this.#withReplication(question, reply)));
+    else if (question.kind === 'upgrade') this.#upgrade.answer(question, from, nowMs, (reply) => respond(this.#withReplication(reply)));
     else if (question.kind === 'ttl' && !question.renews) respond(this.#keyTimers.replyAbout(question.key, nowMs));
     else if (question.kind === 'ttl') this.#keyTimers.renew(question, nowMs, respond);
     else if (question.kind === 'ticket') this.#ticketTimers.renew(question, nowMs, respond);
@@ -283,10 +291,9 @@ export class Leader {
     };
   }
 
-  #withReplication({ knows }: QuestionOf<'upgrade'>, reply: Reply): Reply {
-    const { knownVersion = newestVersion, budgets } = this.#context;
-    if (reply.kind !== 'upgrade' || Math.min(knows, knownVersion) < versionWith.replicationReports) return reply;
-    budgets.charge(prices.item * reply.known.length);
+  #withReplication(reply: Reply): Reply {
+    if (reply.kind !== 'upgrade') return reply;
+    this.#context.budgets.charge(prices.item * reply.known.length);
     return { ...reply, replication: this.replication() };
   }
 
@@ -295,10 +302,10 @@ export class Leader {
     return replicationOf(this.#context, this.#commitTimes, this.#context.clock.monotonicMs());
   }
 
-  /** Matches tasks with free agents. Each assignment has to name a node from state version 2 on. */
+  /** Matches tasks with free agents. */
   schedule(nowMs: number): void {
-    const { leader, applier, room } = this.#context;
-    if (!leader.isServing || this.#upgrade.isRaising || !this.#dispatch.needsSchedule(applier.state)) return;
+    const { applier, room } = this.#context;
+    if (!this.#isWorking || this.#upgrade.isRaising || !this.#dispatch.needsSchedule(applier.state)) return;
     // Without room for results, attempts would only lengthen the histories of their tasks.
     const propose = (command: Command) => (command.op === 'AssignTasks' && room.ofCluster === 2 ? undefined : this.#propose(command));
     const ts = this.#parts.pipeline.now();
@@ -316,9 +323,9 @@ export class Leader {
   /** Follows up on commands in the same write as the commands themselves. */
   onProposed(proposed: readonly Proposed[], nowMs: number): void {
     if (proposed.length === 0) return;
-    const { leader, applier } = this.#context;
+    const { applier } = this.#context;
     for (const { commands } of proposed) for (const command of commands) this.#onRecord(command);
-    if (leader.isServing) this.#dispatch.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
+    if (this.#isWorking) this.#dispatch.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
   }
 
   /**
@@ -330,6 +337,11 @@ export class Leader {
     this.autopilot.patrol(nowMs);
     if (!leader.isServing) return;
     const { state } = applier;
+    if (!this.#isWorking) {
+      this.#membership.patrol(state.members, nowMs);
+      this.#upgrade.patrol(nowMs);
+      return;
+    }
     const ts = pipeline.now();
     this.#dispatch.patrol(state, ts, nowMs, this.#propose);
     this.#keyTimers.patrol(nowMs, this.#propose);
@@ -346,6 +358,7 @@ export class Leader {
   /** The time until `patrol` has something to do that must not be late, in a cluster of one member. */
   restMs(nowMs: number): number {
     const { state } = this.#context.applier;
+    if (state.version < floorVersion) return 0;
     const ts = this.#parts.pipeline.now();
     let restMs = Math.min(this.#dispatch.restMs(state, ts, nowMs), this.#keyTimers.restMs(nowMs), this.#ticketTimers.restMs(nowMs));
     for (const { nextTs = Infinity } of state.schedules.values()) restMs = Math.min(restMs, nextTs - ts);
@@ -355,7 +368,7 @@ export class Leader {
   /** Proposes the key once in a term, if the cluster has none. A daemon's random source is that of the system. */
   #makeHandleKey(): void {
     const { applier, random } = this.#context;
-    if (this.#hasProposedKey || applier.state.version < versionWith.handles || applier.state.handleKey !== undefined) return;
+    if (this.#hasProposedKey || applier.state.handleKey !== undefined) return;
     this.#hasProposedKey = this.#propose({ op: 'PutHandleKey', hex: nonceOf(random) + nonceOf(random) }) !== undefined;
   }
 
@@ -403,9 +416,11 @@ export class Leader {
     this.memory.onApplied(events, this.#context.applier.state.queues);
     if (!this.#context.leader.isServing) return;
     this.#commitTimes.note(this.#context.raft.commitIndex, nowMs);
-    this.#keyTimers.onApplied(events, nowMs);
-    this.#ticketTimers.onApplied(events, nowMs);
-    this.#dispatch.onApplied(events, this.#context.applier.state, nowMs);
+    if (this.#isWorking) {
+      this.#keyTimers.onApplied(events, nowMs);
+      this.#ticketTimers.onApplied(events, nowMs);
+      this.#dispatch.onApplied(events, this.#context.applier.state, nowMs);
+    } else this.#beginWork(nowMs);
     this.#answerEarly(nowMs);
   }
 }

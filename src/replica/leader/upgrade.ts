@@ -4,7 +4,7 @@ import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { majority } from '../../core/quorum.ts';
 import { isVoter, members } from '../../raft/configuration.ts';
 import { type Command, notYetKnown } from '../../state/commands.ts';
-import { newestVersion } from '../../state/versions.ts';
+import { floorVersion, newestVersion } from '../../state/versions.ts';
 import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
@@ -53,6 +53,8 @@ const maxRises = 10;
  * The leader's part in an upgrade. Members report the newest state version that they know, and repeat it after their
  * link was lost. Once all of them know a newer version than the log uses, the leader raises the log's version: on
  * request, or by itself after a day. An operator must exclude an absent voter by name.
+ *
+ * Below the floor no client is served, so the leader raises the version to the floor as soon as all voters know it.
  */
 export class Upgrade {
   readonly #context: Context;
@@ -88,6 +90,7 @@ export class Upgrade {
     if (isStep && takeTurn(this.#steps, from, nowMs, maxHastened)) this.#divergence.audit.hasten();
     this.#words.set(from, { knows, holds, heardMs: nowMs, isOld: false });
     if (this.#allows(question) <= this.#version) this.#wait.restart();
+    this.#raiseToFloor();
     if (!finish) return respond(this.#status());
     const refusal = this.#refusal(without, nowMs);
     if (refusal !== undefined) return respond({ kind: 'failure', failure: refusal });
@@ -125,6 +128,7 @@ export class Upgrade {
 
   /** Called once per heartbeat interval. */
   patrol(nowMs: number): void {
+    this.#raiseToFloor();
     const next = this.#agreed([], nowMs);
     if (this.#divergence.refusal() !== undefined) this.#wait.restart();
     else if (next > this.#version && this.#waitedMs(next) >= patienceMs) {
@@ -139,8 +143,17 @@ export class Upgrade {
     return this.#wait.elapsedMs(version, raft.term, time.estimate(applier.state.ts, raft.configuration.voters));
   }
 
+  /** Needs no audit, and no member can hold it back: both only keep the way back open, and there is none from here. */
+  #raiseToFloor(): void {
+    if (this.#version >= floorVersion || this.#isRaising) return;
+    const { configuration } = this.#context.raft;
+    if (members(configuration).some((node) => isVoter(configuration, node) && this.#wordOf(node).knows < floorVersion)) return;
+    this.#isRaising = this.#pipeline.proposeNow({ op: 'SetStateVersion', version: floorVersion }) !== undefined;
+  }
+
   /** Raises the version once all participating nodes have been found to have equal states. */
   #raise(nowMs: number): void {
+    if (this.#isRaising) return;
     for (const [asker, rise] of this.#rises) {
       const next = this.#agreed(rise.without, nowMs);
       const flaw = next <= this.#version ? 'a member was lost, or went back to the previous release' : this.#audit(rise, nowMs);
@@ -193,7 +206,12 @@ export class Upgrade {
   onRaised(): void {
     this.#raisedTs = this.#context.applier.state.ts;
     this.#isRaising = false;
-    for (const { respond } of this.#waiting.splice(0)) respond(this.#status());
+    // A request to finish goes on if the version has only reached the floor meanwhile.
+    const nowMs = this.#context.clock.monotonicMs();
+    for (const [asker, { without }] of this.#rises) if (this.#agreed(without, nowMs) <= this.#version) this.#rises.delete(asker);
+    const answered = this.#waiting.filter(({ from }) => !this.#rises.has(from));
+    this.#waiting = this.#waiting.filter(({ from }) => this.#rises.has(from));
+    for (const { respond } of answered) respond(this.#status());
   }
 
   /** Leadership is over. Clients retry with the next leader, and members report their versions to it. */
@@ -232,7 +250,7 @@ export class Upgrade {
 
   /** The newest version to which the node lets the cluster rise. */
   #allows({ knows, holds }: Pick<Word, 'knows' | 'holds'>): number {
-    return holds ? Math.min(knows, this.#version) : knows;
+    return holds ? Math.min(knows, Math.max(this.#version, floorVersion)) : knows;
   }
 
   /** The newest state version that all participating members know. */
@@ -252,11 +270,12 @@ export class Upgrade {
   #refusal(without: readonly NodeId[], nowMs: number): Failure | undefined {
     const { voters } = this.#context.raft.configuration;
     const left = voters.filter((node) => !without.includes(node)).length;
-    const quorum = this.#context.guard?.isGuarded === true ? byzantineQuorum(voters.length) : majority(voters.length);
+    const isBelowFloor = this.#version < floorVersion;
+    const quorum = this.#context.guard?.isGuarded === true && !isBelowFloor ? byzantineQuorum(voters.length) : majority(voters.length);
     if (left < quorum) return failure('would_lose_quorum', `${left} of ${voters.length} voters would be left; ${quorum} are required`);
     // A dishonest member may have made up a version, and be left out for that.
     const newest = Math.max(...this.#asked(without, nowMs).map((node) => this.#wordOf(node).knows));
-    if (this.#agreed(without, nowMs) >= newest) return undefined;
+    if (this.#agreed(without, nowMs) >= (isBelowFloor ? floorVersion : newest)) return undefined;
     // The previous leader has finished, and its answer was lost. Members that are still silent change nothing of that.
     if (newest <= this.#version && this.#context.applier.state.ts - this.#raisedTs < repeatMs) return undefined;
     const behind = members(this.#context.raft.configuration).filter(
@@ -269,8 +288,8 @@ export class Upgrade {
       holding.length > 0
         ? `${holding.join(', ')} holds the upgrade back: set hold-upgrade = false there, and restart it`
         : silent.length > 0
-          ? `no word yet from ${silent.join(', ')} on the state versions known there: try again in 10 s, or leave out a dead node by name`
-          : `state version ${newest} is not known to ${behind.join(', ')}: upgrade and start these nodes, or leave out a dead one by name`;
+          ? `no word yet from ${silent.join(', ')} on the state versions known there: try again in 10 s, or name a dead node in --without`
+          : `state version ${newest} is not known to ${behind.join(', ')}: upgrade and start these nodes, or name a dead one in --without`;
     return failure('upgrade_unfinished', detail, { needed: newest, version: this.#version, behind });
   }
 }

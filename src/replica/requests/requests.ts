@@ -1,16 +1,14 @@
 import { type Answer, failure, type Failure } from '../../core/errors.ts';
-import type { AgentId, LogIndex, NodeId } from '../../core/ids.ts';
+import type { AgentId, NodeId } from '../../core/ids.ts';
 import type { Sizes } from '../../core/sizes.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { type Command, notYetKnown, type SessionCommand } from '../../state/commands.ts';
-import { touchMismatch } from '../../state/key-value.ts';
 import type { CommandResult } from '../../state/results.ts';
-import { newestVersion, upgradeNeeded } from '../../state/versions.ts';
+import { floorRefusal, newestVersion } from '../../state/versions.ts';
 import { fieldCountOf } from '../../wire/commands.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import type { Pulse } from '../work/pulse.ts';
-import { refusalOfWriter } from '../senders.ts';
+import { refusalBelowFloor, refusalOfWriter } from '../senders.ts';
 import type { ClaimRequest, Claims, HandedTask } from '../work/claims.ts';
 import type { Deliveries } from '../work/deliveries.ts';
 import { nodeNoncePrefix } from './node-sessions.ts';
@@ -135,40 +133,9 @@ export class Requests {
     return done({ ok: true, value: { ...this.#readPoint('local'), ageMs: Math.ceil(ageMs) } });
   }
 
-  /** Asks the leader how long a key has left to live, and `renews` it first. `by`: the token that asks. */
-  timeToLive(key: string, renews: boolean, timeoutMs: number | undefined, done: Done<ReplyTo<QuestionOf<'ttl'>>>, by?: string): void {
-    const { applier } = this.#context;
-    const ask = (): void => this.ask({ kind: 'ttl', key, renews }, timeoutMs, done, by);
-    if (applier.state.version >= versionWith.keysThatExpire) return ask();
-    // A leader of an earlier release can't read the question. But this node may only be behind.
-    return this.read('linearizable', timeoutMs, (read) => {
-      const { version } = applier.state;
-      if (read.ok && version >= versionWith.keysThatExpire) ask();
-      else done(read.ok ? { ok: false, failure: upgradeNeeded('a time to live', versionWith.keysThatExpire, version) } : read);
-    });
-  }
-
-  /** Renews a key only if it has this version. */
-  renewIf(key: string, ifVersion: LogIndex, timeoutMs: number | undefined, done: Done<ReplyTo<QuestionOf<'ttl'>>>, by?: string): void {
-    const { applier } = this.#context;
-    if (applier.state.version >= versionWith.conditionalRenewals)
-      return this.ask({ kind: 'ttl', key, renews: true, ifVersion }, timeoutMs, done, by);
-    // A leader of an earlier release can't read the condition, so this node checks it before and after the renewal. A
-    // write between the two is renewed once, in the moment at which its time has begun anyway.
-    const onRenewed: typeof done = (answer) => {
-      const mismatch = touchMismatch(answer.ok ? answer.value : undefined, ifVersion);
-      done(mismatch === undefined ? answer : { ok: false, failure: mismatch });
-    };
-    return this.read('linearizable', timeoutMs, (read) => {
-      const refused = read.ok ? touchMismatch(applier.state.keys.get(key), ifVersion) : read.failure;
-      if (refused === undefined) this.timeToLive(key, true, timeoutMs, onRenewed, by);
-      else done({ ok: false, failure: refused });
-    });
-  }
-
   /** Asks the leader for something that only its memory holds, or that only a leader does. */
   ask<Q extends Question>(question: Q, timeoutMs: number | undefined, done: Done<ReplyTo<Q>>, by?: string): void {
-    const refused = this.#refusal();
+    const refused = this.#refusal() ?? refusalBelowFloor(question, this.#context.applier.state.version);
     if (refused === undefined) {
       const known = question.kind === 'beat' ? this.#queues.pulse.answer(question) : undefined;
       if (known !== undefined) return done(answerTo(question, known));
@@ -193,7 +160,9 @@ export class Requests {
   /** Opens a claim. Returns a function that withdraws it. */
   claim(request: ClaimRequest, done: Done<readonly HandedTask[]>): () => void {
     this.#queues.questions.hearClaim(request);
-    const refused = this.#isDraining ? failure('unavailable', drainingDetail) : this.#refusal();
+    const refused = this.#isDraining
+      ? failure('unavailable', drainingDetail)
+      : (this.#refusal() ?? floorRefusal(this.#context.applier.state.version));
     if (refused === undefined) return this.#queues.claims.open(request, done);
     done({ ok: false, failure: refused });
     return () => {};
@@ -390,7 +359,8 @@ export class Requests {
   /** True if it rejects the command. Members of the previous release would stop at one above the state version. */
   #refuses(command: Command, size: number | undefined, done: Done<CommandResult>): boolean {
     const { id, applier } = this.#context;
-    const refused = this.#refusal() ?? this.#refusalBehind() ?? refusalOfWriter(this.#context, id, command);
+    const refused =
+      this.#refusal() ?? this.#refusalBehind() ?? floorRefusal(applier.state.version) ?? refusalOfWriter(this.#context, id, command);
     const tooNew = (): Failure | undefined => notYetKnown(command, applier.state.version, size);
     if (refused !== undefined) done({ ok: false, failure: refused });
     else if (tooNew() === undefined) return false;

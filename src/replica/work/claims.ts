@@ -3,7 +3,6 @@ import { type Answer, failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, TaskId } from '../../core/ids.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import type { Sizes } from '../../core/sizes.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { validTraceparent } from '../../core/traceparent.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import type { StateEvent } from '../../tasks/events.ts';
@@ -312,15 +311,14 @@ export class Claims {
     const waitMs = Math.round(Math.max(0, ...claims.map(({ waitUntilMs }) => waitUntilMs - nowMs)));
     const named = this.#named.get(nameOf({ agent, generation })) ?? new Map<undefined, number>();
     const maxText = claims.reduce((sum, { request }) => sum + (request.maxText ?? Infinity), 0);
-    const { version } = this.#context.applier.state;
-    const isMixed = version >= versionWith.detailedClaims && [...named.values()].some((count) => count < asked);
+    const isMixed = [...named.values()].some((count) => count < asked);
     const question = {
       agent,
       generation,
       slots,
       types: this.#typesOf({ agent, generation }),
       ...(isMixed ? { byType: new Map(named) } : {}),
-      ...(version >= versionWith.detailedClaims && slots > 0 && maxText < Infinity ? { maxText } : {}),
+      ...(slots > 0 && maxText < Infinity ? { maxText } : {}),
       waitMs,
       applied: this.#context.applier.index,
     };
@@ -362,7 +360,8 @@ export class Claims {
       }
       if (handed.length === 0) continue;
       this.#remove(claim);
-      this.#deliveries.deliver(handed, (value) => claim.done({ ok: true, value }));
+      this.#deliveries.deliver(handed);
+      claim.done({ ok: true, value: handed });
     }
   }
 
@@ -421,7 +420,7 @@ const nameOf = ({ agent, generation }: Registration): string => `${generation} $
 export function claimed(
   task: Task,
   ts: number,
-  { tasks, batches, queues, version }: Pick<ClusterState, 'tasks' | 'batches' | 'queues' | 'version'>,
+  { tasks, batches, queues }: Pick<ClusterState, 'tasks' | 'batches' | 'queues'>,
 ): HandedTask {
   const handed = {
     taskId: task.id,
@@ -432,8 +431,9 @@ export function claimed(
     leaseMs: task.leaseMs,
     deadlineMs: task.deadlineTs === undefined ? undefined : Math.max(0, task.deadlineTs - ts),
     mustBegin: wasLost(task) || task.attempt === lastAttemptOf(task) || queues.get(task.queue)?.settings.budget !== undefined,
+    steps: 0,
+    createdIndex: firstIndexOf(task),
   };
-  if (version >= versionWith.steps) Object.assign(handed, { steps: 0, createdIndex: firstIndexOf(task) });
   if (task.queue !== defaultQueue) Object.assign(handed, { queue: task.queue });
   if (task.extras === undefined) return handed;
   const { correlation, traceparent, attemptTimeoutMs, logbook } = task.extras;

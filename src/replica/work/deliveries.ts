@@ -1,14 +1,13 @@
 import type { Answer } from '../../core/errors.ts';
 import type { AgentId, TaskId } from '../../core/ids.ts';
 import type { Sizes } from '../../core/sizes.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { maxItems } from '../../state/bounds.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
+import { floorVersion } from '../../state/versions.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { fenceOf, isHeld, type Task } from '../../tasks/task.ts';
 import type { Context } from '../context.ts';
-import { type Assigned, deliverByStarting } from './legacy.ts';
 import type { Proposer } from './ports.ts';
 
 /**
@@ -87,23 +86,17 @@ export class Deliveries {
   openTasksOf(agent: AgentId): readonly Task[] {
     if (this.#standing === 'replaying') return [];
     const { id, applier } = this.#context;
-    // State version 1 doesn't name the node. Later, a task without one has arrived.
-    const namesNodes = applier.state.version >= versionWith.namedDeliverer;
     const open: Task[] = [];
     for (const task of applier.state.tasks.assignedTo(agent)) {
       const { state, via, fence } = task;
-      const isOurs = via === id || (via === undefined && !namesNodes);
-      if (isOurs && state === 'assigned' && !this.#delivered.has(fence) && !this.#strays.has(fence)) open.push(task);
+      if (via === id && state === 'assigned' && !this.#delivered.has(fence) && !this.#strays.has(fence)) open.push(task);
     }
     return open;
   }
 
-  /** Delivers open tasks, and calls back with those that the agent may have. */
-  deliver<Handed extends Assigned>(tasks: readonly Handed[], done: (delivered: readonly Handed[]) => void): void {
-    const { applier } = this.#context;
+  /** Notes that a claim gets these open tasks. */
+  deliver(tasks: readonly { readonly fence: number }[]): void {
     for (const { fence } of tasks) this.#delivered.add(fence);
-    if (applier.state.version >= versionWith.namedDeliverer) done(tasks);
-    else deliverByStarting(tasks, applier, (command, answered) => this.#submit(command, answered), done);
   }
 
   /**
@@ -112,7 +105,6 @@ export class Deliveries {
    */
   take(command: CommandOf<'TakeTask'>, deadlineMs: number, done: (answer: Answer<CommandResult>) => void, by?: string): void {
     const { id, applier } = this.#context;
-    if (applier.state.version < versionWith.takenTasksDelivered) return this.#pipeline.submit(command, undefined, deadlineMs, done, by);
     const onAnswer = (answer: Answer<CommandResult>): void => {
       const task = applier.state.tasks.get(command.task);
       if (answer.ok && task?.via === id && task.fence === fenceOf(answer.value.index, 0)) {
@@ -144,9 +136,8 @@ export class Deliveries {
    * false: no byte of the answer has left this node. A task that its agent has begun meanwhile stays with it.
    */
   release(task: TaskId, fence: number, wasSent: boolean): void {
-    const unsent = this.#context.applier.state.version < versionWith.freeReturns ? {} : { unsent: !wasSent };
     this.#unsent.set(fence, { task, wasSent, againMs: this.#context.clock.monotonicMs() + againMs });
-    this.#submit({ op: 'ReleaseTask', task, fence, ...unsent }, (answer) => {
+    this.#submit({ op: 'ReleaseTask', task, fence, unsent: !wasSent }, (answer) => {
       if (answer.ok) this.#unsent.delete(fence);
     });
   }
@@ -187,8 +178,6 @@ export class Deliveries {
   }
 
   #check(task: Task): void {
-    // In state version 1, no node can requeue a task before its lease ends.
-    if (task.via === undefined && this.#standing === 'replaying') this.#delivered.add(task.fence);
     if (task.via === this.#context.id && !this.#delivered.has(task.fence)) this.#addStray(task, false, strayMs);
   }
 
@@ -200,7 +189,8 @@ export class Deliveries {
   onTick(nowMs: number): void {
     this.#releaseAgain(nowMs);
     if (this.#strays.size === 0 || !this.#context.applier.isUpToDate) return;
-    const { tasks: known } = this.#context.applier.state;
+    const { tasks: known, version } = this.#context.applier.state;
+    if (version < floorVersion) return;
     // Its agent has the task after all.
     for (const [fence, { task }] of this.#strays) if (known.get(task)?.via === undefined) this.#strays.delete(fence);
     const due = [...this.#strays].filter(([, { requeueMs }]) => nowMs >= requeueMs).slice(0, maxItems);

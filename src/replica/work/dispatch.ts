@@ -1,7 +1,6 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { merged } from '../../core/merged.ts';
 import type { Sizes } from '../../core/sizes.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { StateEvent } from '../../tasks/events.ts';
@@ -84,7 +83,7 @@ export class Dispatch {
     this.#liveness.beat(agent, generation, heartbeatSign(from, nowMs, report));
     // The agent wants no more work. Only a command in the log can keep new tasks from it.
     if (report.status === 'draining' && state.registry.get(agent)?.state === 'up')
-      this.#pipeline.add({ op: 'DrainAgent', agent, generation: state.version < versionWith.drainByGeneration ? undefined : generation });
+      this.#pipeline.add({ op: 'DrainAgent', agent, generation });
     if (seq !== undefined) this.#heirs.onReport(agent, seq);
     return merged(beatReply(state, agent), ordersFor(agent, state, this.#silent.accused, this.#pipeline.now()));
   }

@@ -1,5 +1,4 @@
 import type { AgentId } from '../../core/ids.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { type Heir, maxHeirs, type Seat } from '../../registry/seats.ts';
 import type { Command } from '../../state/commands.ts';
@@ -69,7 +68,7 @@ export class Heirs {
    * Naming heirs after each report would fill the log: the members of a busy group overtake each other all the time.
    */
   namingsBefore(commands: readonly Command[], state: ClusterState, ts: number): readonly Command[] {
-    if (this.#seqs.size === 0 || state.version < versionWith.namedHeirs) return [];
+    if (this.#seqs.size === 0) return [];
     const freed = new Map<Seat, boolean>();
     for (const command of commands) for (const seat of seatsFreedBy(command, state)) freed.set(seat, failing.has(command.op));
     const namings: Command[] = [];
@@ -90,7 +89,6 @@ export class Heirs {
    */
   movesDue(state: ClusterState, ts: number, accused: ReadonlySet<AgentId>): readonly Command[] {
     const { version, registry, seats } = state;
-    if (version < versionWith.seatsAfterOpenTime) return [];
     const moves: Command[] = [];
     for (const { id, group = '' } of registry.brokenMembers()) {
       const seat = seats.get(group);

@@ -1,7 +1,6 @@
 import { defined } from '../../core/assert.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import type { Sizes } from '../../core/sizes.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { streaksOf } from '../../core/streaks.ts';
 import { routeOf } from '../../state/admission.ts';
 import { type CommandOf, commandsIn, firstIn } from '../../state/commands.ts';
@@ -203,7 +202,7 @@ export class Matcher {
       const index = propose({
         op: 'AssignTasks',
         assignments,
-        ...namedNodes(nodes, state.version),
+        nodes: withoutRepeatedEnd(nodes),
         ...knownBreakersOf(state, assignments),
       });
       if (index === undefined) return 'done';
@@ -217,10 +216,8 @@ export class Matcher {
   }
 }
 
-/** The field that names the node for each task, as short as this state version allows. */
-function namedNodes(nodes: readonly string[], version: number): Pick<CommandOf<'AssignTasks'>, 'nodes'> {
-  if (version < versionWith.namedDeliverer) return {};
-  if (version < versionWith.lastNodeDelivers) return { nodes };
+/** The last node of an `AssignTasks` also delivers all further tasks. */
+function withoutRepeatedEnd(nodes: readonly string[]): readonly string[] {
   const last = nodes.at(-1);
-  return { nodes: nodes.slice(0, nodes.findLastIndex((node) => node !== last) + 2) };
+  return nodes.slice(0, nodes.findLastIndex((node) => node !== last) + 2);
 }

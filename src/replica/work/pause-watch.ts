@@ -1,5 +1,4 @@
 import { minPauseMs } from '../../core/awake-timer.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import type { Holding } from '../../state/holding.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Propose } from './ports.ts';
@@ -16,7 +15,7 @@ export class PauseWatch {
   look(state: ClusterState, ts: number, propose: Propose): void {
     const pausedMs = ts - (this.#lookedTs ?? ts);
     this.#lookedTs = ts;
-    if (pausedMs < minPauseMs || state.version < versionWith.extendedAttempts) return;
+    if (pausedMs < minPauseMs) return;
     const attempts: Holding[] = [];
     for (const { id, fence, extras } of state.tasks.held()) if (extras?.attemptTimeoutMs !== undefined) attempts.push({ task: id, fence });
     for (let at = 0; at < attempts.length; at += maxMoves)

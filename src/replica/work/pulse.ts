@@ -1,5 +1,4 @@
 import type { AgentId, NodeId, TaskId } from '../../core/ids.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { prices } from '../../intake/budgets.ts';
 import { members } from '../../raft/configuration.ts';
 import type { ClusterState } from '../../state/state.ts';
@@ -42,7 +41,7 @@ export class Pulse {
     const agent = applier.state.registry.get(id);
     if (agent?.generation !== generation || agent.state !== 'up' || report.status === 'draining') return undefined;
     // The holder of a seat relies on each answer for most of its time to live, so the leader must have heard it.
-    if (agent.group !== undefined && applier.state.version >= versionWith.seats) return undefined;
+    if (agent.group !== undefined) return undefined;
     if (leader.id === undefined || !(leader.id === self ? leader.isServing : links.isReachable(leader.id, atMs))) return undefined;
     if (!isSame(liveness.sign(agent)?.said?.report, report)) return undefined;
     liveness.listen(atMs);

@@ -1,7 +1,6 @@
 import { failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import { patientLeaseMs } from '../../core/patient-lease.ts';
-import { versionWith } from '../../core/state-rules.ts';
 import { streaksOf } from '../../core/streaks.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { CommandOf } from '../../state/commands.ts';
@@ -170,8 +169,7 @@ export class TaskLeases {
    * agent never works in an attempt that doesn't count.
    */
   renew(question: QuestionOf<'taskBeat'>, from: NodeId, state: ClusterState, nowMs: number, respond: Respond): void {
-    const { task: id, fence, progress, usage } = question;
-    const note = state.version < versionWith.taskReports ? undefined : question.note;
+    const { task: id, fence, progress, usage, note } = question;
     const task = state.tasks.get(id);
     if (task === undefined) return respond({ kind: 'failure', failure: failure('unknown_task', `there is no task ${id}`) });
     const [lease] = this.#leases.cut(task.fence, 1);
@@ -188,7 +186,7 @@ export class TaskLeases {
     this.#extend(lease, nowMs);
     if (task.agent !== undefined) this.#parts.liveness.beat(task.agent, task.generation, { atMs: nowMs, by: from });
     if (task.state === 'running' && progress !== undefined) this.#parts.progress.hear({ task: id, fence, progress, note });
-    if (usage !== undefined && state.version >= versionWith.taskReports) this.#logUsage(id, lease, usage, nowMs);
+    if (usage !== undefined) this.#logUsage(id, lease, usage, nowMs);
     if (task.state !== 'assigned')
       return respond({ kind: 'taskBeat', leaseMs: lease.leaseMs, cancelRequested: task.state === 'cancelling' });
     this.#parts.pipeline.add({ op: 'StartTask', task: id, fence });

@@ -30,8 +30,8 @@ describe('client: the steps of a handler', () => {
   }
 
   /** One worker with one slot runs the task `p` for five seconds. */
-  async function run(handler: (ctx: TaskContext) => Promise<unknown>, fields = {}, version?: number) {
-    cluster = new MemoryCluster(3, {}, version);
+  async function run(handler: (ctx: TaskContext) => Promise<unknown>, fields = {}) {
+    cluster = new MemoryCluster(3);
     client = cluster.client();
     ran = [];
     worker = createWorker({ client, agent: { id: 'w', capabilities: ['person'] }, onError: (error) => ran.push(error) });

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { permitKey, roundKey } from '../../../src/core/permit.ts';
+import { floorVersion, newestVersion } from '../../../src/state/versions.ts';
 import { run } from '../../support/processes/run.ts';
 import { type FakeNode, fakeNode } from '../commands/fake-node.ts';
 import { soundStatus } from '../../support/api/sound-status.ts';
@@ -12,7 +13,7 @@ describe('upgrade: a learner that is not ready', () => {
   let node: FakeNode;
   afterEach(() => node.stop());
 
-  /** The leader `a` at state version 4, and a former voter `b` that doesn't answer. */
+  /** The leader `a` at the floor, and a former voter `b` that doesn't answer. */
   async function cluster(knows: readonly [number, number], more: Readonly<Answers> = {}): Promise<Answers> {
     const answers: Answers = { ...more };
     node = await fakeNode(answers);
@@ -37,7 +38,7 @@ describe('upgrade: a learner that is not ready', () => {
       { index: 9, differing: [], silent: ['b'] },
     ];
     answers['GET /v1/status'] = [200, { ...own, leader: { nodeId: 'a', http }, members, partition, audit }];
-    answers['GET /v1/upgrade'] = answers['POST /v1/upgrade'] = [200, { version: 4, members }];
+    answers['GET /v1/upgrade'] = answers['POST /v1/upgrade'] = [200, { version: floorVersion, members }];
     answers['POST /v1/upgrade/audit'] = [200, { index: 9 }];
     answers['GET /readyz'] = answers['DELETE /v1/members/b'] = [200, {}];
     return answers;
@@ -46,9 +47,9 @@ describe('upgrade: a learner that is not ready', () => {
   it('fails the check as the canary, also when its permit has expired', async () => {
     const atMs = Date.now() - 11 * 60_000;
     const before = { seconds: 0, requests: 0, failed: 0, writes: 0, p99Ms: 0 };
-    await cluster([4, 0], {
-      [`GET /v1/kv/${permitKey}`]: keyAnswer(permitKey, { node: 'b', untilMs: atMs + 600_000, knows: 4 }),
-      [`GET /v1/kv/${roundKey}`]: keyAnswer(roundKey, { version: 4, node: 'b', atMs, isBack: false, upgraded: ['b'], before }),
+    await cluster([floorVersion, 0], {
+      [`GET /v1/kv/${permitKey}`]: keyAnswer(permitKey, { node: 'b', untilMs: atMs + 600_000, knows: floorVersion }),
+      [`GET /v1/kv/${roundKey}`]: keyAnswer(roundKey, { version: floorVersion, node: 'b', atMs, isBack: false, upgraded: ['b'], before }),
     });
 
     const { code, err } = await run('upgrade', 'check', '--since', '15m', ...node.at);
@@ -58,7 +59,7 @@ describe('upgrade: a learner that is not ready', () => {
   });
 
   it('is not removed by finish before its state was compared', async () => {
-    await cluster([5, 4]);
+    await cluster([newestVersion, floorVersion]);
     // Each request moves the clock. A short --timeout would also limit the requests, which a busy machine delays.
     const now = performance.now.bind(performance);
     performance.now = () => now() + 2000 * node.requests.length;
@@ -70,7 +71,7 @@ describe('upgrade: a learner that is not ready', () => {
   });
 
   it('is not removed by a finish that leaves out an unknown name', async () => {
-    await cluster([5, 4]);
+    await cluster([newestVersion, floorVersion]);
 
     const { err } = await run('upgrade', 'finish', '--without', 'c', ...node.at);
 
@@ -79,7 +80,7 @@ describe('upgrade: a learner that is not ready', () => {
   });
 
   it('is not removed if it has become a voter during the audit', async () => {
-    const answers = await cluster([5, 4]);
+    const answers = await cluster([newestVersion, floorVersion]);
     const earlier = answers['GET /v1/status'];
     const later: unknown = JSON.parse(JSON.stringify(earlier).replace('"voter":false', '"voter":true').replace('["b"]', '[]'));
     Object.defineProperty(answers, 'GET /v1/status', { get: () => (node.requests.includes('POST /v1/upgrade/audit') ? later : earlier) });

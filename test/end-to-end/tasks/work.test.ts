@@ -16,7 +16,6 @@ describe('end to end: queues, gates and graphs', function () {
     // Votes need four members.
     cluster = await ProcessCluster.up(4, '--votes-auto-approve', 'task-approve', ...steady);
     base = cluster.endpoints[(await cluster.leader()) % 4] ?? '';
-    await until('state version 3', async () => (Number((await json(`${base}/v1/status`))?.['stateVersion']) >= 3 ? true : undefined));
   });
   after(() => cluster.down());
 

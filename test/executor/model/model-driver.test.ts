@@ -13,7 +13,6 @@ import { type ModelCall, type ModelMove, ScriptedModel } from '../../support/exe
 import { type LocalNode, localNode } from '../../support/api/local-node.ts';
 import { runWith } from '../../support/processes/run.ts';
 import { json, posting, until } from '../../support/polling.ts';
-import { sheetOf } from '../../support/executor/workbooks.ts';
 
 const key = 'sk-made-up-for-this-test';
 const answerSchema = schemaOfFields('score: int');
@@ -262,30 +261,6 @@ describe('model: a worker @slow', () => {
     for (const batch of [id, `${id}.reused`, `${id}.raced`])
       expect((await quorate('batch', 'results', batch, '-o', 'csv')).out).to.match(/,task_model\nA,.*,m\nB,.*,small-0613\n$/);
     expect((await quorate('batch', 'get', id)).out).to.match(/models +m, small-0613/);
-  });
-
-  it('keeps the answer and its cost in a cluster whose upgrade is unfinished, and warns of what is lost', async () => {
-    const earlier = await localNode(undefined, undefined, 7);
-    const own = createClient({ endpoints: [earlier.base] });
-    const table = join(folder, 'rates.xlsx');
-    writeFileSync(table, await sheetOf('firm,rate\nA,0.0349@1'));
-    script = () => good;
-    const asker = createWorker({ client: own, agent: { id, capabilities: [] } });
-    asker.onTask(id, await createExecutor({ client: own, driver: driverAt(url), folder, env: process.env }));
-    try {
-      await asker.start();
-
-      const { err } = await runWith({}, '--endpoints', earlier.base, 'task', 'submit', id, '--id', id, '--from', table, '--wait');
-
-      const task = await own.tasks.get(`${id}-1`);
-      expect(err).to.contain('keeps neither the hidden decimals');
-      expect(task).to.include({ state: 'succeeded', attempt: 1 }).and.not.have.property('model');
-      expect(task.usage?.['tokens']).to.be.above(0);
-    } finally {
-      await asker.drain();
-      own.close();
-      await earlier.stop();
-    }
   });
 
   it('stops at a 401 without costing an attempt, and hides the key', async () => {

@@ -7,7 +7,6 @@ import type { GossipMessage } from '../../../src/gossip/messages.ts';
 import { Budgets } from '../../../src/intake/budgets.ts';
 import { Partition } from '../../../src/node/partition/partition.ts';
 import type { Entry } from '../../../src/raft/messages.ts';
-import { newestVersion } from '../../../src/state/versions.ts';
 import { LightSeals } from '../../../sim/gossip/light-seals.ts';
 import { splitGossipOf } from './split-gossip.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
@@ -230,7 +229,6 @@ export class PartitionNetwork {
       leases: () => (this.claims.has(id) ? [{ task: taskId('a'), fence: 1 }] : []),
       hold: () => undefined,
       appliedIndex: committed,
-      stateVersion: newestVersion,
     };
   }
 }

@@ -499,7 +499,7 @@ describe('node: partitions', () => {
     const [n1, , n3, , n5] = idsOf(network);
     network.hears = groups('1,2,3/3,4,5');
     network.run(1500);
-    const relays = new Relays({ self: n1, clusterTag: 1, boot: 1, keys: simulatedKeys(n1) });
+    const relays = new Relays({ self: n1, clusterTag: 1, boot: 2, keys: simulatedKeys(n1) });
     const relayed = relays.wrap(n5, new Uint8Array([1])) ?? raise();
     const give = (sent: Relayed): void =>
       network.of(n5).onFrame(n3, encodePartitionFrame(1, placesOf(network.ids), { kind: 'relay', relayed: sent }));

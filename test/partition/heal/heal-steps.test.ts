@@ -50,7 +50,6 @@ class Healer {
       part: () => partWith(1),
       class: 'node-loss',
       sides: [[n1], [n2, n3]],
-      mayTellSide: true,
       detectedMs: 300,
       unixMs: 5000,
     };
@@ -265,7 +264,6 @@ describe('heal: a follower', () => {
       { to: n3, message: { type: 'Mended', heal: 1, forMs: 40, part: partWith(1), side: [n1] } },
     ]);
     expect([99, 1].map((ms) => node.tick(ms).sent)).to.deep.equal([[], ['Mended n3']]);
-    expect(node.with({ mayTellSide: false }).tick(100).messages[0]?.message).to.not.have.property('side');
   });
 
   const obstacles: readonly (readonly [string, Partial<HealFacts>])[] = [

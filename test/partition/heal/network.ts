@@ -175,7 +175,6 @@ export class HealNetwork {
       part: () => ({ ...emptyPart, raft: { ...emptyPart.raft, caughtUpEntries: 1 } }),
       class: 'complete',
       sides: [this.ids.slice(0, 3), this.ids.slice(3)],
-      mayTellSide: false,
       detectedMs: 300,
       unixMs: this.nowMs,
     };

@@ -64,36 +64,6 @@ describe('replica: the leader', () => {
     expect(leader.state.tasks.get(taskId('t1'))?.state).to.equal('pending');
   });
 
-  it('a task that is submitted while the state version rises reaches its agent at once', () => {
-    const jobs: (() => void)[] = [];
-    const disk = new MemoryStore(emptyDisk, (job) => void jobs.push(job));
-    const { options, ports } = surroundingsOf({ store: disk, defer: (job) => void jobs.push(job) });
-    const leader = new Replica(options, ports, disk.state, new ClusterState({}, 1));
-    const tick = (times = 1): void => {
-      for (let i = 0; i < times; i++) {
-        leader.tick();
-        while (jobs.length > 0) jobs.shift()?.();
-      }
-    };
-    const submit = (command: Command): void => leader.requests.submit(command, undefined, undefined, () => {});
-    tick(300);
-    submit(registration());
-    tick();
-    const agent = agentId('a1');
-    const { generation = 0 } = leader.state.registry.get(agent) ?? {};
-    const given: string[] = [];
-    leader.requests.claim({ agent, generation, max: 1, waitMs: 60_000, types: undefined }, (answer) => {
-      if (answer.ok) given.push(...answer.value.map(({ taskId: id }) => id));
-    });
-    tick();
-
-    leader.requests.upgrade({ without: [] }, undefined, () => {});
-    submit(submission());
-    tick();
-
-    expect([leader.state.version, given]).to.deep.equal([newestVersion, ['t1']]);
-  });
-
   it('renews the lease of a task that arrives while the state version rises', () => {
     const jobs: (() => void)[] = [];
     let nowMs = 0;

@@ -4,14 +4,15 @@ import { nodeId, taskId } from '../../../src/core/ids.ts';
 import { Pipeline } from '../../../src/replica/requests/pipeline.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
+import { floorVersion, newestVersion } from '../../../src/state/versions.ts';
 import { encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { decodeFrame } from '../../../src/wire/frames.ts';
 import { pack } from '../../../src/wire/pack.ts';
 import { contextOf } from '../support.ts';
 
 describe('replica: forwarded commands', () => {
-  it('a leader takes none above the state version, because members of the old release would stop at it', () => {
-    const command = { op: 'PutKey', key: 'k', value: '', ifVersion: undefined, ttlMs: 5000 } as const;
+  it('a leader takes no command below the floor', () => {
+    const command = { op: 'PutKey', key: 'k', value: '', ifVersion: undefined } as const;
     const bytes = encodeSessionCommand({ session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command });
     const isTakenAt = (version: number): boolean => {
       const context = contextOf({ applier: { state: new ClusterState({}, version), index: 2 } });
@@ -19,17 +20,7 @@ describe('replica: forwarded commands', () => {
       return new Pipeline(context).takeForwarded(nodeId('n2'), bytes);
     };
 
-    expect([4, 5].map(isTakenAt)).to.deep.equal([false, true]);
-  });
-
-  it('nor one with a later field that is null, because they count the fields', () => {
-    const isTakenAt = (version: number, ...fields: readonly unknown[]): boolean => {
-      const context = contextOf({ applier: { state: new ClusterState({}, version), index: 2 } });
-      Object.defineProperty(context.raft, 'role', { value: 'leader' });
-      return new Pipeline(context).takeForwarded(nodeId('n2'), pack([1, 1, 0, null, 2, 'k', '', ...fields]));
-    };
-
-    expect([isTakenAt(4, null), isTakenAt(4, null, null), isTakenAt(5, null, null)]).to.deep.equal([true, false, true]);
+    expect([floorVersion - 1, floorVersion].map(isTakenAt)).to.deep.equal([false, true]);
   });
 
   it('nor one that adds data, once half of the reserve of disk or memory is used', () => {
@@ -49,9 +40,9 @@ describe('replica: forwarded commands', () => {
   });
 
   it('nor a later state version, which the old release cannot even read', () => {
-    const context = contextOf({ applier: { state: new ClusterState({}, 4), index: 2 } });
+    const context = contextOf({ applier: { state: new ClusterState({}, floorVersion), index: 2 } });
     Object.defineProperty(context.raft, 'role', { value: 'leader' });
-    const command = { op: 'SetStateVersion', version: 5 } as const;
+    const command = { op: 'SetStateVersion', version: newestVersion } as const;
     const bytes = encodeSessionCommand({ session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command });
 
     expect(new Pipeline(context).takeForwarded(nodeId('n2'), bytes)).to.equal(false);
@@ -65,7 +56,7 @@ describe('replica: forwarded commands', () => {
     [{ op: 'PutRoutes', rules: [], ifVersion: undefined }, 1],
   ] as const)
     it(`few of ${slow.op} enter the log at once, and the writes of other nodes overtake the rest`, () => {
-      const applier = { state: new ClusterState({}, 5), index: 2, expect: () => {} };
+      const applier = { state: new ClusterState(), index: 2, expect: () => {} };
       const context = contextOf({ applier });
       let index = 2;
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
@@ -85,7 +76,7 @@ describe('replica: forwarded commands', () => {
     });
 
   it('they also overtake slow commands that come one by one', () => {
-    const applier = { state: new ClusterState({}, 5), index: 2, expect: () => {} };
+    const applier = { state: new ClusterState(), index: 2, expect: () => {} };
     const context = contextOf({ applier });
     let index = 2;
     Object.defineProperty(context.raft, 'role', { value: 'leader' });
@@ -106,7 +97,7 @@ describe('replica: forwarded commands', () => {
   it('a follower holds back what its leader would have no time to decode, and lets small writes pass', () => {
     const frames: Uint8Array[] = [];
     const follower = new Pipeline(contextOf({ send: (_to, frame) => frames.push(frame) }));
-    const context = contextOf({ applier: { state: new ClusterState({}, 5), index: 2 } });
+    const context = contextOf({ applier: { state: new ClusterState(), index: 2 } });
     Object.defineProperty(context.raft, 'role', { value: 'leader' });
     const leader = new Pipeline(context);
 
@@ -133,7 +124,7 @@ describe('replica: forwarded commands', () => {
 
   it('few that are slow to decode, and all that have long texts', () => {
     const takenOf = (...fields: readonly unknown[]): number => {
-      const context = contextOf({ applier: { state: new ClusterState({}, 5), index: 2 } });
+      const context = contextOf({ applier: { state: new ClusterState(), index: 2 } });
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
       const [pipeline, bytes] = [new Pipeline(context), pack([1, 1, 0, ...fields])];
       return Array.from({ length: 50 }).filter(() => pipeline.takeForwarded(nodeId('n2'), bytes)).length;

@@ -191,22 +191,6 @@ describe('node: claims of one agent at several nodes @slow', () => {
     expect(cluster.servedBy).to.deep.equal([0, 1, 2]);
   });
 
-  it('get each task once before an upgrade is finished, when the log names no node', () => {
-    const cluster = new ClaimingCluster({ stateVersion: 1 });
-    for (const node of [0, 1, 2]) cluster.claim(node);
-    cluster.passMs(500);
-
-    cluster.submit(submission({ task: t1, leaseMs: 3_600_000 }));
-    cluster.passMs(500);
-    const first = cluster.tasks;
-    for (const node of [0, 1, 2]) cluster.claim(node);
-    cluster.submit(submission({ task: t2, leaseMs: 3_600_000 }));
-    cluster.passMs(500);
-
-    expect(first).to.deep.equal([t1]);
-    expect(cluster.tasks).to.deep.equal([t1, t2]);
-  });
-
   it('get no task that has arrived through another node', () => {
     const cluster = new ClaimingCluster();
     cluster.claim(cluster.follower);

@@ -5,7 +5,6 @@ import { defined } from '../../../src/core/assert.ts';
 import { agentId, type AgentId, taskId } from '../../../src/core/ids.ts';
 import { Heirs } from '../../../src/replica/work/heirs.ts';
 import type { Command } from '../../../src/state/commands.ts';
-import { ClusterState } from '../../../src/state/state.ts';
 import { a1, a2, registration, submission, t1 } from '../../support/state/log.ts';
 import { settings, WorkLog } from '../../support/state/work-log.ts';
 import { inSession, Node, other } from '../requests/piped-node.ts';
@@ -187,21 +186,16 @@ describe('replica: the heir of a holder that is not lost', () => {
     expect(log.state.seats.get('g')?.heirs?.map(({ agent }) => agent)).to.deep.equal(['m6', 'm2', 'm4', 'm3']);
   });
 
-  for (const [version, holder] of [
-    [4, 'cold'],
-    [5, a2],
-  ] as const)
-    it(`is ${holder} in state version ${version}, also after a snapshot, and is not named twice`, () => {
-      const log = new WorkLog();
-      log.state = new ClusterState({}, version);
-      for (const id of [a1, 'cold', a2]) log.must(member(id));
-      const namings = () => heirsWith(new Map([[a2, 1]])).namingsBefore([drain(a1)], log.state, log.state.ts);
+  it('is the one that was named, also after a snapshot, and is not named twice', () => {
+    const log = new WorkLog();
+    for (const id of [a1, 'cold', a2]) log.must(member(id));
+    const namings = () => heirsWith(new Map([[a2, 1]])).namingsBefore([drain(a1)], log.state, log.state.ts);
 
-      for (const naming of namings()) log.must(naming);
-      log.restore();
-      expect(namings()).to.deep.equal([]);
-      log.must(drain(a1));
+    for (const naming of namings()) log.must(naming);
+    log.restore();
+    expect(namings()).to.deep.equal([]);
+    log.must(drain(a1));
 
-      expect(log.state.seats.get('g')?.holder).to.equal(holder);
-    });
+    expect(log.state.seats.get('g')?.holder).to.equal(a2);
+  });
 });

@@ -217,7 +217,6 @@ const floors: Readonly<Record<string, number>> = {
   'saves-may-repeat': 1,
   'begun-work-can-end': 10,
   'one-key-per-step': 20,
-  'steps-can-be-saved': 20,
   'failures-are-remembered': 1000,
   'retries-have-their-results': 10,
   'suspects-run-apart': 1000,
@@ -299,7 +298,7 @@ export const broadScenarios: readonly string[] = [
   'two-cells',
   'two-releases',
   'uneven-links',
-  'upgrade-to-queues',
+  'upgrade-at-work',
   'upgrade-without-the-dead',
   'watched-prefix',
 ];

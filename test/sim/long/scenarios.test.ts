@@ -49,7 +49,7 @@ const workMarks: Readonly<Record<string, readonly string[]>> = {
     'message sent',
   ],
   'queues-under-faults': ['queue paused', 'task retried', 'task agent_replaced', 'seat by RegisterAgent'],
-  'upgrade-to-queues': ['seat by SetStateVersion', 'task blocked', 'reservation granted'],
+  'upgrade-at-work': ['task blocked', 'reservation granted'],
 };
 
 const otherScenarios = [...scenarios.keys()].filter((scenario) => !broadScenarios.includes(scenario));

@@ -89,12 +89,11 @@ describe('simulator: machines in plans', () => {
     ['limits maxTasks 0', '0 is not a number from 1 to'],
     ['work 5ms', 'with the unit us'],
     ['at 3s restore n1', 'expected from'],
-    ['at 3s install 99 on n1', '99 is not a number from 2 to'],
-    ['release 2\nstate 3', "release 2 doesn't know state version 3"],
+    ['at 3s install 99 on n1', '99 is not a number from 9 to'],
+    ['release 9\nstate 10', "release 9 doesn't know state version 10"],
     ['clients writers 1 readers 1 agents 1 deciders 0 people 1\nlimits maxTasks 2', 'leave out people or maxTasks'],
     ['clients people 1 rivals 1', 'leave out people, tenants and cells'],
     ['clients rivals 1\nlimits maxClaims 1', 'leave out maxSessions and maxClaims'],
-    ['clients writers 1 readers 1 agents 1 deciders 0 people 0 tenants 1\nstate 1', 'tenants need state version 2'],
   ] as const)
     it(`rejects ${JSON.stringify(text)}`, () => {
       expect(() => parsePlan(text)).to.throw(error);

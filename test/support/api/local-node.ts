@@ -1,5 +1,5 @@
 import { rmSync } from 'node:fs';
-import { newestStateVersion, type Node, startApi, startNode } from '../../../src/index.ts';
+import { type Node, startApi, startNode } from '../../../src/index.ts';
 import type { BrowserRules } from '../../../src/api/port/access.ts';
 import { canTellOwners } from '../../../src/api/port/socket-owners.ts';
 import type { AccessRules } from '../../../src/api/callers.ts';
@@ -24,13 +24,12 @@ export interface LocalNode {
 export async function localNode(
   rules: Partial<AccessRules> = {},
   serviceOf = (service: NodeService): NodeService => service,
-  stateVersion = newestStateVersion,
 ): Promise<LocalNode> {
   checkAnswers();
   const config = await soleNode(await freePorts(1), (error) => {
     throw error;
   });
-  const node = await startNode({ ...config, genesis: { ...config.genesis, stateVersion } });
+  const node = await startNode(config);
   const serve = (given: Partial<AccessRules & BrowserRules>) =>
     startApi(serviceOf(node.service), {
       host: '127.0.0.1',

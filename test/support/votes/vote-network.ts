@@ -233,6 +233,7 @@ export class VoteNetwork {
         isRejoining: () => hasLostStore,
         readmittedBy: () => 0,
         appliedIndex: () => 0,
+        isBelowFloor: () => false,
         votes: {
           send: (to, frame) => this.send(member, this.#memberOf(to), frame),
           budgets: new Budgets({ monotonicMs: () => this.#nowMs }),

@@ -1,14 +1,12 @@
 import { expect } from 'chai';
-import { createLibp2p, type Libp2p } from 'libp2p';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { DirectConnections } from '../../../src/transport/direct.ts';
-import { FrameReader, maxLinkFrameBytes } from '../../../src/transport/framing.ts';
+import { maxLinkFrameBytes } from '../../../src/transport/framing.ts';
 import type { Identity } from '../../../src/transport/identity.ts';
-import { libp2pSettings, offersDirect, peerProtocols } from '../../../src/transport/libp2p-settings.ts';
 import { freePorts } from '../../support/processes/ports.ts';
-import { allLinked, Cluster, clusterId, eventually, newIdentity, newSeats, type TestNode } from '../../support/transport.ts';
+import { allLinked, Cluster, eventually, newIdentity, newSeats, type TestNode } from '../../support/transport.ts';
 
 const cluster = new Cluster();
 
@@ -139,33 +137,6 @@ describe('transport: direct connections between members', () => {
 
     expect(numbers(b)).to.deep.equal(upTo(2000));
     expect([isDirect(a), a.recorder.downs(b.id)]).to.deep.equal([false, 0]);
-  });
-
-  it('are not offered by members of an earlier release, nor to them', async () => {
-    const [first, second] = await newSeats(2);
-    if (first === undefined || second === undefined) throw new Error('two seats');
-    const known = peerProtocols(clusterId).filter((protocol) => !offersDirect(protocol));
-    let received = 0;
-    const earlier: Libp2p = await createLibp2p(libp2pSettings(second.identity.privateKey, second.member, {}));
-    await earlier.handle(known, (stream) => {
-      const reader = new FrameReader(maxLinkFrameBytes, () => received++);
-      stream.addEventListener('message', ({ data }) => void reader.push(data.subarray()));
-    });
-    await earlier.start();
-    const a = await cluster.start(first, [first.member, second.member]);
-    const peer = second.identity.nodeId;
-    await eventually(() => a.recorder.isUp(peer), 'the link to the earlier release');
-
-    for (let i = 0; i < 1000; i++) a.transport.send(peer, Uint8Array.of(1));
-    await eventually(() => received === 1000, 'all frames have arrived');
-    const stream = await earlier.getConnections()[0]?.newStream(known);
-    let heard = 0;
-    stream?.addEventListener('message', () => heard++);
-    stream?.send(Uint8Array.of(1, 0, 0, 0, 9));
-    await eventually(() => a.recorder.frames.length === 1, 'its frame has arrived');
-    await earlier.stop();
-
-    expect([isDirect(a), heard]).to.deep.equal([false, 0]);
   });
 });
 
