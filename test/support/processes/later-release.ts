@@ -39,8 +39,8 @@ export function makeLaterRelease(directory: string, release = new ReleaseCopy())
     ['    return frame !== undefined && reader.ok', '    if (link > 2) reader.any();\n    return frame !== undefined && reader.ok'],
   );
   release.edit('dist/src/api/routes/kv.js', [
-    "{ op: 'PutKey', key, value, ifVersion: version, ttlMs, ifHeld }",
-    "key.startsWith('append/') ? { op: 'AppendKey', key, value } : { op: 'PutKey', key, value, ifVersion: version, ttlMs, ifHeld }",
+    "{ op: 'PutKey', key, value, ifVersion, ttlMs, ifHeld }",
+    "key.startsWith('append/') ? { op: 'AppendKey', key, value } : { op: 'PutKey', key, value, ifVersion, ttlMs, ifHeld }",
   ]);
   release.edit('dist/src/state/commands/put-key.js', [
     'keys.put(key, value,',
