@@ -1,4 +1,3 @@
-import { anySignal } from '../../core/any-signal.ts';
 import { afterAwake, type TimeSource } from '../../core/awake-timer.ts';
 import { isObject } from '../../core/object-of.ts';
 import { millisecondsIn } from '../../core/quantities.ts';
@@ -63,7 +62,7 @@ export async function withStepTimeout(
     });
   });
   try {
-    return await Promise.race([timeout, run(anySignal(signal, late.signal))]);
+    return await Promise.race([timeout, run(AbortSignal.any([signal, late.signal]))]);
   } finally {
     cancel();
   }

@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import { messageOf } from '../../client/answers.ts';
 import { type TaskContext, type TaskHandler, type WorkerTask, WorkerUnavailableError } from '../../client/index.ts';
-import { anySignal } from '../../core/any-signal.ts';
 import type { Environment } from '../../core/environment.ts';
 import { ExitError } from '../process/exit-error.ts';
 import { withAttachments } from './attachments.ts';
@@ -69,7 +68,7 @@ async function execute(
     context,
     note,
     paused,
-    ended: anySignal(signal, paused),
+    ended: AbortSignal.any([signal, paused]),
     checkpoint,
     stepValues: new Map<string, Promise<unknown>>(),
   };
