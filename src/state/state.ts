@@ -3,7 +3,6 @@ import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { assert, defined } from '../core/assert.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
-import { merged } from '../core/merged.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { Registry } from '../registry/registry.ts';
 import { Seats } from '../registry/seats.ts';
@@ -283,7 +282,7 @@ export class ClusterState {
       command.op === 'Batch'
         ? (this.#rejectionOfBatch(command, idempotencyKey) ?? this.#executeBatch(context, command, token, owner))
         : this.#execute(context, command, token, this.#requestOf(command, idempotencyKey, owner));
-    if (by !== undefined) for (const event of events.splice(before)) events.push(merged(event, { by }));
+    if (by !== undefined) for (const event of events.splice(before)) events.push({ ...event, by });
     return result;
   }
 

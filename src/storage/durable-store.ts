@@ -1,7 +1,6 @@
 import { assert } from '../core/assert.ts';
 import { isDiskFull } from '../core/errors.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
-import { merged } from '../core/merged.ts';
 import type { Entry, SnapshotMeta } from '../raft/messages.ts';
 import type { SnapshotReceived } from '../raft/ready.ts';
 import type { StorageEngine, Operation } from './engine.ts';
@@ -126,7 +125,7 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
   save({ hardState, entries = [], snapshotChunk }: SaveBatch, done: Done): void {
     const add = (draft: Draft): void => {
       this.#replaceSuffix(entries, draft);
-      if (hardState !== undefined) draft.head = merged(draft.head, { hardState });
+      if (hardState !== undefined) draft.head = { ...draft.head, hardState };
     };
     if (snapshotChunk === undefined) return this.#enqueue(add, done);
     const staging = this.#receive(snapshotChunk);
@@ -311,12 +310,13 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
     const previous = this.#headChecksum;
     const last = this.#log.last ?? draft.head.base;
     for (const operation of operations) this.#votes.note(operation);
-    const next: Head = merged(draft.head, {
+    const next: Head = {
+      ...draft.head,
       sequence: this.#head.sequence + 1,
       previous,
       last: { index: last.index, term: last.term, chain: last.chain },
       votes: this.#votes.total,
-    });
+    };
     const value = encodeHead(next);
     this.#head = next;
     this.#headChecksum = checksumOf(value);

@@ -1,6 +1,5 @@
 import { defined } from '../core/assert.ts';
 import type { AgentId, NodeId, TaskId } from '../core/ids.ts';
-import { merged } from '../core/merged.ts';
 import { patientLeaseMs } from '../core/patient-lease.ts';
 import { versionWith } from '../core/state-rules.ts';
 import type { Agent } from '../registry/agent.ts';
@@ -281,7 +280,7 @@ export function end(
   reason: string | undefined,
   note?: string,
 ): void {
-  become(context, task, state, merged(changes, { endedTs: context.ts }), reason, note);
+  become(context, task, state, { ...changes, endedTs: context.ts }, reason, note);
   if (state === 'dead') shortenError(context, task);
   const { dead } = context.tasks.of(task.queue);
   if (state === 'dead' && dead.first !== undefined && deadDueTs(context, task.queue, dead) === 0) purge(context, dead.first);

@@ -4,7 +4,6 @@ import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId } from '../../core/ids.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { type Logger, silentLogger } from '../../core/logger.ts';
-import { merged } from '../../core/merged.ts';
 import { isObject } from '../../core/object-of.ts';
 import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '../../node/service.ts';
 import type { ClaimRequest } from '../../replica/work/claims.ts';
@@ -233,7 +232,7 @@ function reportIn(r: FieldReader): HeardReport {
   const value = r.any();
   const { status, load, latencyMs, successRate, seq } = isObject(value) ? value : {};
   const reader = new FieldReader([status, load, latencyMs, successRate, seq]);
-  const report = merged(readReport(reader), { seq: reader.optional(() => reader.int()) });
+  const report = { ...readReport(reader), seq: reader.optional(() => reader.int()) };
   if (!reader.ok) r.reject();
   return report;
 }

@@ -1,7 +1,6 @@
 import { rerunOf } from '../../contract/rerun.ts';
 import { QuorateError } from '../../core/errors.ts';
 import type { TaskId } from '../../core/ids.ts';
-import { merged } from '../../core/merged.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { baseStep } from '../../core/source.ts';
 import { stepLimits } from '../../core/steps.ts';
@@ -193,7 +192,8 @@ function withReportOptions(command: SingleCommand, { usage, begun }: ReleaseOpti
   const isReport = command.op === 'CompleteTask' || command.op === 'FailTask' || command.op === 'ReleaseTask';
   if (!isReport || (usage === undefined && begun !== false)) return command;
   if (usage !== undefined) checkUsage(usage);
-  return merged(command, { usage: copied(usage), begun: begun === false ? begun : undefined });
+  const options = { usage: copied(usage), begun: begun === false ? begun : undefined };
+  return { ...command, ...options };
 }
 
 /** @throws QuorateError if the result is not JSON, or too long. */

@@ -1,5 +1,4 @@
 import { failure, failureCode, QuorateError } from '../../core/errors.ts';
-import { merged } from '../../core/merged.ts';
 import { isTemporaryCode } from '../../core/retry.ts';
 import { maySucceedSingly } from '../../state/joining.ts';
 import type { CertificateDocument } from '../../verify/document.ts';
@@ -32,7 +31,7 @@ interface OpenedMany {
 }
 
 const isWanted = ({ signal }: Call): boolean => signal?.aborted !== true;
-const bodyOf = ({ vote }: Call): object => merged(vote, { wait: firstWaitMs });
+const bodyOf = ({ vote }: Call): object => ({ ...vote, wait: firstWaitMs });
 
 /**
  * Joins the votes of one turn and one kind into a request, and gets each certificate once. Only the node decides which

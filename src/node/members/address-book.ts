@@ -1,6 +1,5 @@
 import { honestPart } from '../../byzantine/quorum.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
-import { merged } from '../../core/merged.ts';
 import { textOfMembers } from '../../crypto/roster-text.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Configuration } from '../../raft/messages.ts';
@@ -164,7 +163,7 @@ export class AddressBook {
       // A liar may give its name or id to another member, so that people evict that one.
       const isFree = (name: string): boolean => (current.find((id) => id === name) ?? owners.get(name) ?? node) === node;
       const name = [member.name, this.#firstNames.get(node) ?? node].find(isFree) ?? node;
-      return merged(member, { name, voter: configuration.voters.includes(node) });
+      return { ...member, name, voter: configuration.voters.includes(node) };
     });
   }
 }

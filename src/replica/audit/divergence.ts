@@ -2,7 +2,6 @@ import { toHex } from '../../byzantine/digest.ts';
 import { equalBytes } from '../../core/bytes.ts';
 import { type Failure, failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
-import { merged } from '../../core/merged.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Entry } from '../../raft/messages.ts';
 import { type AuditedState, maxHeads, type SignedHead } from '../../wire/frames.ts';
@@ -100,7 +99,7 @@ export class Divergence {
     this.log.add(entry);
     if (this.#withheldIndex === before.index) this.#kept = new KeptEntries(before);
     if (this.#withheldIndex > before.index) this.#kept = new KeptEntries(this.log.head);
-    else this.#kept.push(merged(entry, { chain: this.log.head.chain }));
+    else this.#kept.push({ ...entry, chain: this.log.head.chain });
   }
 
   /**

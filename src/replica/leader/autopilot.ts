@@ -1,6 +1,5 @@
 import { empty } from '../../core/empty.ts';
 import type { NodeId } from '../../core/ids.ts';
-import { merged } from '../../core/merged.ts';
 import { permitOf } from '../../core/permit.ts';
 import { approves, isClean, type MemberView, type Observed, plan, type LeaderView } from '../../placement/autopilot.ts';
 import { defaultPolicy } from '../../placement/policy.ts';
@@ -165,7 +164,8 @@ export class Autopilot {
     const { id, raft, applier, placing } = this.#context;
     const { pipeline, membership } = this.#parts;
     const ts = pipeline.now();
-    return merged(this.#memberView(ts), {
+    return {
+      ...this.#memberView(ts),
       leader: id,
       servedMs: this.#servedMs,
       isChanging: membership.isBusy || isJoint(raft.configuration),
@@ -174,7 +174,7 @@ export class Autopilot {
       split: placing?.split() ?? 'none',
       calmMs: this.#calmMs,
       approved: this.#approvedExchange(nowMs),
-    });
+    };
   }
 
   #memberView(ts: number): MemberView {

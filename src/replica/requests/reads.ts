@@ -1,7 +1,6 @@
 import type { Clock } from '../../core/clock.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, Term } from '../../core/ids.ts';
-import { merged } from '../../core/merged.ts';
 import type { Sizes } from '../../core/sizes.ts';
 
 /**
@@ -115,7 +114,7 @@ export class Reads {
     const round = this.#rounds.get(context);
     if (round === undefined) return;
     this.#rounds.delete(context);
-    this.#waiting.push(merged(round, { index }));
+    this.#waiting.push({ ...round, index });
   }
 
   /** The round failed: its reads wait for the next one. */

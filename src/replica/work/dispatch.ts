@@ -1,5 +1,4 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
-import { merged } from '../../core/merged.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
 import type { ClusterState } from '../../state/state.ts';
@@ -85,7 +84,7 @@ export class Dispatch {
     if (report.status === 'draining' && state.registry.get(agent)?.state === 'up')
       this.#pipeline.add({ op: 'DrainAgent', agent, generation });
     if (seq !== undefined) this.#heirs.onReport(agent, seq);
-    return merged(beatReply(state, agent), ordersFor(agent, state, this.#silent.accused, this.#pipeline.now()));
+    return { ...beatReply(state, agent), ...ordersFor(agent, state, this.#silent.accused, this.#pipeline.now()) };
   }
 
   // In each turn.

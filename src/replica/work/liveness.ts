@@ -1,5 +1,4 @@
 import type { AgentId, NodeId } from '../../core/ids.ts';
-import { merged } from '../../core/merged.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import { LocalHealth } from '../../detector/local-health.ts';
 import type { Agent } from '../../registry/agent.ts';
@@ -146,7 +145,7 @@ export class Liveness {
     // Signs from before this node's start may have had successors that it has missed.
     const listenedMs = Math.max(0, this.#health.listenedMs(silentSinceMs));
     if (seen === undefined || seen.generation < generation) {
-      this.#seen.set(agent, merged(sign, { generation, listenedMs }));
+      this.#seen.set(agent, { ...sign, generation, listenedMs });
     } else if (seen.generation === generation) {
       const newest = sign.atMs >= seen.atMs ? sign : seen;
       // A node that was frozen reports old heartbeats as new. Their agents have moved on, perhaps to this node.

@@ -1,5 +1,4 @@
 import { agentId, nodeId, taskId } from '../../core/ids.ts';
-import { merged } from '../../core/merged.ts';
 import { signatureOf } from '../../tasks/signature.ts';
 import { mayShare } from '../../tasks/runs.ts';
 import { sharedFields, StoredTask } from '../../tasks/stored-task.ts';
@@ -63,7 +62,7 @@ export function readSibling(fields: RecordFields, before: StoredTask | undefined
     digest: fields.text(),
     fence: fields.number(),
     result: fields.maybe(asText),
-    extras: fields.maybe(() => merged(readOptions(fields), { rowOffset: before.extras?.rowOffset })) ?? before.extras,
+    extras: fields.maybe(() => ({ ...readOptions(fields), rowOffset: before.extras?.rowOffset })) ?? before.extras,
   };
   if (!mayShare(before.extras, own.extras)) throw new RangeError('a sibling has rules of its own');
   return new StoredTask(own, before.shared);
