@@ -21,7 +21,7 @@ const server = () => import('../../src/index.ts');
 
 const whole = z.int().min(0);
 const bytes = z.string().transform((text) => new Uint8Array(Buffer.from(text, 'base64')));
-const hash = z.hash('sha256').transform((text) => new Uint8Array(Buffer.from(text, 'hex')));
+const hash = z.hash('sha256').transform((text) => Uint8Array.fromHex(text));
 export const entrySchema = z.object({
   index: whole,
   term: whole,

@@ -173,7 +173,7 @@ export async function createKey(path: string): Promise<NodeId> {
 
 async function newKey(): Promise<{ readonly id: NodeId; readonly key: string }> {
   const { nodeId: id, privateKeyBytes } = await createIdentity();
-  return { id, key: `${Buffer.from(privateKeyBytes).toString('base64')}\n` };
+  return { id, key: `${privateKeyBytes.toBase64()}\n` };
 }
 
 interface Place {

@@ -17,7 +17,7 @@ export async function readSigner(path: string): Promise<Signer> {
   try {
     const { nodeId, privateKey } = loadIdentity(Buffer.from(await readSettings(path), 'base64'));
     const key = signingKey(privateKey.raw.slice(0, 32));
-    return { id: nodeId, sign: (message) => Buffer.from(key.sign(message)).toString('base64') };
+    return { id: nodeId, sign: (message) => key.sign(message).toBase64() };
   } catch (error) {
     throw usageError(`the key ${path} can't be read: ${messageOf(error)}`, 'name a file of `quorate dr keygen`');
   }

@@ -52,7 +52,7 @@ export function sealEntry({ content, ...entry }: OpenEntry, isChanged: IsChanged
   if ('commands' in content) return { ...entry, data: encodeEntry(content.ts, content.commands.map(encodeSessionCommand)) };
   const certificate = content.approval && isChanged(content.approval) ? encodeCertificate(content.approval) : undefined;
   if (!('changes' in content)) return { ...entry, data: encodeGuarded({ ...content, certificate: certificate ?? content.certificate }) };
-  const context = certificate === undefined ? content.context : Buffer.from(certificate).toString('base64');
+  const context = certificate === undefined ? content.context : certificate.toBase64();
   return { ...entry, data: encodeConfigurationChange({ ...content, context }) };
 }
 

@@ -70,4 +70,4 @@ export function castBallots(ports: DeciderPorts): void {
 }
 
 /** A certificate as a change of the members carries it. */
-export const contextOf = (certificate: Uint8Array): string => Buffer.from(certificate).toString('base64');
+export const contextOf = (certificate: Uint8Array): string => certificate.toBase64();

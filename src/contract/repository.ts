@@ -1,10 +1,9 @@
-import { asBuffer } from '../core/bytes.ts';
 import { nodeHashes } from '../crypto/node.ts';
 
 // The identity of a git repository (docs/reference/changes.md). Its *family* is the repository with all its forks: they
 // share the first commit and the name. Releases before 1.3.0 know only families, and stored tasks have such ids.
 
-const hashOf = (text: string): string => asBuffer(nodeHashes.sha256(new TextEncoder().encode(text))).toString('hex');
+const hashOf = (text: string): string => nodeHashes.sha256(new TextEncoder().encode(text)).toHex();
 
 /** The last parts of a remote's URL or path. All ways to one remote share them, whatever the protocol and host name. */
 function placeOf(name: string): { readonly owner: string | undefined; readonly project: string } {

@@ -68,7 +68,7 @@ export function certificateDocument(certificate: Certificate, configuration: Epo
       node: nameOf(voter),
       choices: [...choices].map((choice) => (choice === abstain ? null : (proposal.options[choice] ?? null))),
     })),
-    certificate: Buffer.from(encodeCertificate(certificate)).toString('base64'),
+    certificate: encodeCertificate(certificate).toBase64(),
   };
 }
 
@@ -128,6 +128,6 @@ export function evidenceDocument(accusation: Accusation, { cluster, members }: E
     proposal,
     detail: kind === 'equivocation_mac' ? evidence.why : 'it signed two that contradict each other',
     isTransferable,
-    evidence: Buffer.from(encodeAccusation(accusation)).toString('base64'),
+    evidence: encodeAccusation(accusation).toBase64(),
   };
 }

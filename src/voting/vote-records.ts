@@ -4,7 +4,7 @@ import type { SignedExpiry } from '../byzantine/ballots/ballot.ts';
 import { decodeAccusation, encodeAccusation } from '../byzantine/channel/evidence-encoding.ts';
 import { decodeRecord, encodeRecord } from '../byzantine/channel/records.ts';
 import { hashBytes, type Hashes } from '../byzantine/crypto.ts';
-import { type Digest, digest, toHex } from '../byzantine/digest.ts';
+import { type Digest, digest } from '../byzantine/digest.ts';
 import { type ByteReader, type ByteWriter, decodeStrictly, digestBytes, encode } from '../byzantine/encoding/bytes.ts';
 import { decodeSignedProposal, encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { Accusation } from '../byzantine/evidence.ts';
@@ -286,10 +286,10 @@ function readVotes(hashes: Hashes, records: readonly VoteRecord[]): StoredVotes 
   const groups = new Map<string, Map<string, Uint8Array>>();
   for (const record of records) {
     const startBytes = record.key.length > 1 + hashBytes ? 1 + hashBytes : 1;
-    const start = toHex(record.key.subarray(0, startBytes));
-    groups.set(start, (groups.get(start) ?? new Map()).set(toHex(record.key.subarray(startBytes)), record.value));
+    const start = record.key.subarray(0, startBytes).toHex();
+    groups.set(start, (groups.get(start) ?? new Map()).set(record.key.subarray(startBytes).toHex(), record.value));
   }
-  const of = (kind: Kind, proposal = ''): [name: string, value: Uint8Array][] => [...(groups.get(toHex(key(kind)) + proposal) ?? [])];
+  const of = (kind: Kind, proposal = ''): [name: string, value: Uint8Array][] => [...(groups.get(key(kind).toHex() + proposal) ?? [])];
   const [boot] = of('boot');
   const [memories, ballots, expiries] = [new Map(of('memory')), new Map(of('ballot')), new Map(of('expiry'))];
   const deadlines = new Map(of('deadline').map(([name, value]) => [name, found(decodeStrictly(value, readTime, writeTime))]));

@@ -66,7 +66,7 @@ export function enactment(
 export function changeContext(hashes: Hashes, base64: string): string {
   if (base64 === '') return '';
   const certificate = decodeCertificate(hashes, new Uint8Array(Buffer.from(base64, 'base64')));
-  const context = certificate && Buffer.from(encodeCertificate({ ...certificate, ballots: [] })).toString('base64');
+  const context = certificate && encodeCertificate({ ...certificate, ballots: [] }).toBase64();
   if (context === undefined || context.length > maxChangeContext) throw malformed();
   return context;
 }

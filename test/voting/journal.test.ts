@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
-import { toHex } from '../../src/byzantine/digest.ts';
 import { Journal } from '../../src/voting/journal.ts';
 import type { VoteChange, VoteRecord } from '../../src/storage/store.ts';
 
@@ -13,8 +12,8 @@ class Records {
 
   apply(changes: readonly VoteChange[]): void {
     for (const { key, value } of changes) {
-      if (value === undefined) this.#records.delete(toHex(key));
-      else this.#records.set(toHex(key), { key, value });
+      if (value === undefined) this.#records.delete(key.toHex());
+      else this.#records.set(key.toHex(), { key, value });
     }
   }
 
@@ -28,7 +27,7 @@ class Records {
 }
 
 const sorted = (records: Iterable<VoteRecord>): readonly string[] =>
-  [...records].map(({ key, value }) => `${toHex(key)} ${toHex(value)}`).toSorted();
+  [...records].map(({ key, value }) => `${key.toHex()} ${value.toHex()}`).toSorted();
 
 const keys = fc.constantFrom('s1', 's2', 's3', 's4', 'l1', 'l2').map(lettersOf);
 const changes: fc.Arbitrary<VoteChange> = fc.record({ key: keys, value: fc.option(fc.uint8Array({ maxLength: 20 }), { nil: undefined }) });

@@ -1,4 +1,3 @@
-import { toHex } from '../../../src/byzantine/digest.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { type Random, SeededRandom } from '../../../src/core/random.ts';
 import { type OpenedStore, openStore } from '../../../src/storage/opening.ts';
@@ -25,8 +24,8 @@ export class VoteDisk {
     if (this.#older.length > maxOlder) this.#older.shift();
     const records = new Map(this.#records);
     for (const { key, value } of changes) {
-      if (value === undefined) records.delete(toHex(key));
-      else records.set(toHex(key), { key, value });
+      if (value === undefined) records.delete(key.toHex());
+      else records.set(key.toHex(), { key, value });
     }
     this.#records = records;
   }
@@ -120,6 +119,6 @@ export class StoredVoteDisk extends VoteDisk {
 
 const textOf = (records: readonly VoteRecord[]): string =>
   records
-    .map(({ key, value }) => `${toHex(key)} ${toHex(value)}`)
+    .map(({ key, value }) => `${key.toHex()} ${value.toHex()}`)
     .toSorted()
     .join('\n');

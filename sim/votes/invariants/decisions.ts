@@ -2,7 +2,6 @@ import type { Vote } from '../../../src/byzantine/agreement/statement.ts';
 import { faultOf } from '../../../src/byzantine/ballots/tally.ts';
 import { type Outcome, split, type Value, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { type Certificate, checkCertificate, type Trust } from '../../../src/byzantine/certificates/certificate.ts';
-import { toHex } from '../../../src/byzantine/digest.ts';
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 import { byzantineQuorum, faultTolerance, honestPart } from '../../../src/byzantine/quorum.ts';
 import type { Memory } from '../../../src/byzantine/ready.ts';
@@ -41,7 +40,7 @@ export class Agreement implements VoteInvariant {
 
   #isSame(applied: string, outcome: Outcome): void {
     const first = (this.#outcome ??= outcome);
-    hold(toHex(first) === toHex(outcome), this.name, () => `${applied} ${outcome.join()}, another ${first.join()}`);
+    hold(first.toHex() === outcome.toHex(), this.name, () => `${applied} ${outcome.join()}, another ${first.join()}`);
   }
 }
 

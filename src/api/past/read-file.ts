@@ -1,11 +1,11 @@
-import { asBuffer, concatBytes } from '../../core/bytes.ts';
+import { concatBytes } from '../../core/bytes.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { nodeHashes } from '../../crypto/node.ts';
 import type { HistoryRecord, RecordOf } from '../../tasks/history-records.ts';
 import type { Task } from '../../tasks/task.ts';
 import type { TaskRecords } from './task-records.ts';
 
-export const digestOfFile = (bytes: Uint8Array): string => asBuffer(nodeHashes.sha256(bytes)).toString('hex');
+export const digestOfFile = (bytes: Uint8Array): string => nodeHashes.sha256(bytes).toHex();
 
 /** The newest upload that has its last piece. @throws QuorateError if there is none, or it lacks another piece. */
 export async function readFile(records: TaskRecords, task: Task, name: string, fence: number | undefined): Promise<Uint8Array> {

@@ -1,11 +1,8 @@
-import { toHex } from '../../byzantine/digest.ts';
 import { auditAnswer } from '../../contract/answers/audit.ts';
 import { auditQuery } from '../../contract/requests/audit.ts';
 import { isRenewal } from '../../node/disk/audited-log.ts';
 import type { NodeService } from '../../node/service.ts';
 import { route, type Route } from '../route.ts';
-
-const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
 
 export const auditRoutes = (node: NodeService): Route[] => [
   route({
@@ -22,10 +19,10 @@ export const auditRoutes = (node: NodeService): Route[] => [
       return {
         body: {
           clusterId: node.status().clusterId,
-          after: { index: after.index, chain: toHex(after.chain) },
+          after: { index: after.index, chain: after.chain.toHex() },
           erased: isErased || undefined,
-          entries: entries.map(({ data, chain, ...entry }) => ({ ...entry, data: base64(data), chain: toHex(chain) })),
-          heads: heads.map((head) => ({ ...head, chain: toHex(head.chain), signature: base64(head.signature) })),
+          entries: entries.map(({ data, chain, ...entry }) => ({ ...entry, data: data.toBase64(), chain: chain.toHex() })),
+          heads: heads.map((head) => ({ ...head, chain: head.chain.toHex(), signature: head.signature.toBase64() })),
           renewals: entries.filter((entry) => isRenewal(entry, node.state())).map(({ index }) => index),
           sessions: entries.length === 0 ? [] : [...node.state().sessions].flatMap(({ id, by }) => (by === undefined ? [] : { id, by })),
         },

@@ -215,7 +215,7 @@ export class ByteReader {
 
   digest(): Digest {
     const at = this.#take(hashBytes);
-    return at === undefined ? noDigest : digestOf(this.#bytes, at);
+    return at === undefined ? noDigest : digestOf(this.#bytes.subarray(at, at + 32));
   }
 
   bytes8(max = 0xff): Uint8Array {

@@ -15,7 +15,7 @@ export interface SignedRoster {
 export const signRoster = (sign: Sign, by: NodeId, clusterId: string, nonce: string, roster: Roster): SignedRoster => ({
   roster,
   by,
-  signature: Buffer.from(sign(rosterMessage(clusterId, nonce, roster))).toString('base64'),
+  signature: sign(rosterMessage(clusterId, nonce, roster)).toBase64(),
 });
 
 /** True if the node that it names signed this answer to this question. */

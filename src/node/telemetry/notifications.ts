@@ -227,7 +227,7 @@ export function signedPosting(
   const seconds = String(Math.floor(clock.unixMs() / 1000));
   const signed = Buffer.from(`${id}.${seconds}.${body}`);
   const shared = secret === undefined ? [] : [`v1,${createHmac('sha256', secret).update(signed).digest('base64')}`];
-  const signatures = [...shared, `v1a,${Buffer.from(sign(signed)).toString('base64')}`];
+  const signatures = [...shared, `v1a,${sign(signed).toBase64()}`];
   return { body, headers: { 'webhook-id': id, 'webhook-timestamp': seconds, 'webhook-signature': signatures.join(' ') } };
 }
 

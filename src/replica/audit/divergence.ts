@@ -1,4 +1,3 @@
-import { toHex } from '../../byzantine/digest.ts';
 import { equalBytes } from '../../core/bytes.ts';
 import { type Failure, failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
@@ -169,13 +168,13 @@ export class Divergence {
     const differing = this.#peers.differences.map(({ head, own }) => ({
       nodeId: head.node,
       index: head.index,
-      own: own === undefined ? null : toHex(own),
-      theirs: toHex(head.chain),
+      own: own === undefined ? null : own.toHex(),
+      theirs: head.chain.toHex(),
     }));
     const { agreeing } = this.#peers;
     return {
       index,
-      chain: toHex(chain),
+      chain: chain.toHex(),
       divergence: differing.length === 0 ? null : { odd: this.#odd, detail: this.detail, isDiverged: this.isDiverged, agreeing, differing },
       equivocations: this.#witness.equivocations.map(equivocationView),
     };
@@ -295,5 +294,5 @@ const verdicts: Readonly<Record<Odd, string>> = {
 const equivocationView = ({ node, index, heads }: HeadEquivocation): LogChainStatus['equivocations'][number] => ({
   nodeId: node,
   index,
-  heads: heads.map(({ chain, signature }) => ({ chain: toHex(chain), signature: toHex(signature) })),
+  heads: heads.map(({ chain, signature }) => ({ chain: chain.toHex(), signature: signature.toHex() })),
 });

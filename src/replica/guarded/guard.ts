@@ -426,11 +426,9 @@ const isOf = ({ members }: EpochConfiguration, voters: readonly NodeId[]): boole
 
 const bytesOf = (base64: string): Uint8Array | undefined => (base64 === '' ? undefined : new Uint8Array(Buffer.from(base64, 'base64')));
 
-const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
-
 const recordOf = ({ configuration, certificate }: EpochLink): EpochRecord => ({
-  configuration: textOf(encodeConfiguration(configuration)),
-  certificate: certificate && textOf(certificate),
+  configuration: encodeConfiguration(configuration).toBase64(),
+  certificate: certificate?.toBase64(),
 });
 
 function linkOf({ configuration, certificate }: EpochRecord): EpochLink | undefined {

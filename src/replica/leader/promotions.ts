@@ -65,7 +65,7 @@ export class Promotions {
     }
     switch (found.state) {
       case 'approved':
-        return changeContext(this.#ports.hashes, Buffer.from(found.certificate).toString('base64'));
+        return changeContext(this.#ports.hashes, found.certificate.toBase64());
       case 'open':
         this.#notBeforeMs.delete(action.payload);
         return undefined;

@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import { createHash, createHmac, hkdfSync } from 'node:crypto';
 import { Authenticator, oldGenerationMs, type OwnKey, type FrameRefusal } from '../../../src/byzantine/channel/authenticator.ts';
 import type { AgreementKey, Hashes } from '../../../src/byzantine/crypto.ts';
-import { toHex } from '../../../src/byzantine/digest.ts';
 import { configurationDigest } from '../../../src/byzantine/encoding/encoding.ts';
 import { encodeAnnouncement, isAnnouncement } from '../../../src/byzantine/channel/key-announcement.ts';
 import { nodeId as nodeIdOf } from '../../../src/core/ids.ts';
@@ -72,8 +71,8 @@ describe('byzantine: authenticated frames', () => {
 
     const infoThere = Buffer.concat([Buffer.from('mac'), numbers([2, 0], [2, 1], [4, 3], [4, 8]), one.publicKey, two.publicKey]);
     const infoBack = Buffer.concat([Buffer.from('mac'), numbers([2, 1], [2, 0], [4, 8], [4, 3]), two.publicKey, one.publicKey]);
-    expect(toHex(there.subarray(-32))).to.equal(tagOf(there, infoThere));
-    expect(toHex(back.subarray(-32))).to.equal(tagOf(back, infoBack));
+    expect(there.subarray(-32).toHex()).to.equal(tagOf(there, infoThere));
+    expect(back.subarray(-32).toHex()).to.equal(tagOf(back, infoBack));
   });
 
   it('are refused when any one bit is flipped', () => {

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { InvariantError } from '../../../src/core/assert.ts';
-import { digest, digestOf, toHex } from '../../../src/byzantine/digest.ts';
+import { digest, digestOf } from '../../../src/byzantine/digest.ts';
 import { ByteReader, ByteWriter, decodeStrictly, digestBytes, encode } from '../../../src/byzantine/encoding/bytes.ts';
 
-const hexOf = (write: (writer: ByteWriter) => unknown): string => toHex(encode(undefined, write));
+const hexOf = (write: (writer: ByteWriter) => unknown): string => encode(undefined, write).toHex();
 const readerOf = (hex: string): ByteReader => new ByteReader(Uint8Array.from(Buffer.from(hex, 'hex')));
 
 describe('byzantine: fields of bytes', () => {

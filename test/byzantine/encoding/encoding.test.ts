@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
-import { toHex } from '../../../src/byzantine/digest.ts';
 import {
   configurationDigest,
   decodeConfiguration,
@@ -35,7 +34,7 @@ describe('byzantine: the bytes of a proposal', () => {
       notAfterMs: 1,
     };
 
-    expect(toHex(encodeProposal(proposal))).to.equal(
+    expect(encodeProposal(proposal).toHex()).to.equal(
       [
         '01', // format
         '010063', // cluster

@@ -15,7 +15,6 @@ import {
   packRecords,
   unpackRecords,
 } from '../../../src/byzantine/channel/records.ts';
-import { toHex } from '../../../src/byzantine/digest.ts';
 import {
   configurationDigest,
   decodeConfiguration,
@@ -119,9 +118,9 @@ describe('byzantine: the layout of records', () => {
     const isRead = (bytes: Uint8Array): boolean => decodeRecord(bytes) !== undefined;
 
     it('has each value once, and refers to it by its place', () => {
-      const hex = toHex(
-        encodeRecord(recordOf({ view: 2, frozen: [vote(1, y), undefined, undefined, undefined], current: [z, y, undefined, undefined] })),
-      );
+      const hex = encodeRecord(
+        recordOf({ view: 2, frozen: [vote(1, y), undefined, undefined, undefined], current: [z, y, undefined, undefined] }),
+      ).toHex();
 
       expect(hex.slice(2 * 39)).to.equal(
         ['01000000', '01000000', '02000000', '02000000', '02', y, z, '0001000000', 'ff'.repeat(5), '0100ffff', 'ffff'].join(''),
@@ -208,7 +207,7 @@ describe('byzantine: the layout of a frame', () => {
       '09',
     ];
 
-    expect(toHex(frameOf({}, 0))).to.equal(fields.join(''));
+    expect(frameOf({}, 0).toHex()).to.equal(fields.join(''));
     expect(decodeVoteFrame(frameOf(), 4)?.header).to.deep.equal(header);
   });
 
@@ -230,7 +229,7 @@ describe('byzantine: the layout of an announcement', () => {
   const bytesOf = (fields: Partial<typeof words> = {}): Uint8Array => encodeAnnouncement({ ...words, ...fields }, () => zeros(64));
 
   it('is this, field after field', () => {
-    expect(toHex(bytesOf())).to.equal(
+    expect(bytesOf().toHex()).to.equal(
       ['514b', '01', '010063', '01006e', '01000000', '02000000', '03'.repeat(32), '00'.repeat(64)].join(''),
     );
     expect([bytesOf(), bytesOf().with(0, 9), bytesOf().with(1, 9)].map(isAnnouncement)).to.deep.equal([true, false, false]);
