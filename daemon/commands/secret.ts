@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { rm, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import * as z from 'zod';
@@ -111,7 +111,7 @@ function addReading(secret: Command, context: Context): void {
       const request = await needingVotes(session, forPeople(askForSecret(http, name, openFor)));
       await writeFile(requestFile(name), `${JSON.stringify(request, undefined, 2)}\n`, { mode: 0o600, flag: 'wx' });
       // A dishonest node may name a vote for a reader of its own.
-      const payloadDigest = createHash('sha256').update(request.payload).digest('hex');
+      const payloadDigest = hash('sha256', request.payload);
       const asked = { kind: 'secret-unlock', subject: `secret:${name}`, payload: request.payload };
       printer.value({ name, vote: request.vote, publicKey: request.publicKey, payloadDigest }, () =>
         [

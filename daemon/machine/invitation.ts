@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { type MachineKind, machineKinds } from '../../src/contract/requests/machines.ts';
 import { usageError } from '../cli/errors.ts';
 
@@ -18,7 +18,7 @@ export interface Invitation {
 const at = { kind: 0, expires: 1, fingerprint: 7, secret: 39, addresses: 71 } as const;
 const [prefix, expiresBytes, checksumBytes] = ['qj1', 6, 4];
 
-const checksumOf = (bytes: Buffer): Buffer => createHash('sha256').update(bytes).digest().subarray(0, checksumBytes);
+const checksumOf = (bytes: Buffer): Buffer => hash('sha256', bytes, 'buffer').subarray(0, checksumBytes);
 
 export function invitationText({ kind, expires, fingerprint, secret, addresses }: Invitation): string {
   const head = Buffer.alloc(at.addresses);

@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { createServer } from 'node:net';
@@ -51,7 +51,7 @@ export async function acceptInvitation(invitation: Invitation, choices: JoinChoi
   const http = new Http({ endpoints: [contact.url], tls: { ca: contact.ca }, timeoutMs: answerMs, signal: context.interrupt });
   const warning = await checkClock(http, invitation);
   if (warning !== undefined) noteTo(context, warning);
-  const draft = clusterFiles(context.env, `draft-${createHash('sha256').update(invitation.secret).digest('hex').slice(0, 12)}`);
+  const draft = clusterFiles(context.env, `draft-${hash('sha256', invitation.secret).slice(0, 12)}`);
   const joiner = { invitation, choices, contact, http, draft };
   const { name, token, genesis } = await (invitation.kind === 'node' ? joinWithNode(joiner, context) : admission(joiner));
   await writeDurably(draft.token, `${token}\n`);

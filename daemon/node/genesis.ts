@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 import { chmod, mkdir } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
@@ -90,7 +90,7 @@ const genesisSchema = z.strictObject({
 
 /** Checksum of the fields from which a node builds the first state. With other values it would serve another state. */
 const checksumOf = ({ stateVersion, token }: Pick<Genesis, 'stateVersion' | 'token'>): string =>
-  createHash('sha256').update(`${stateVersion} ${token}`).digest('hex').slice(0, 8);
+  hash('sha256', `${stateVersion} ${token}`).slice(0, 8);
 
 /** Makes the random id a UUID of version 8 that ends with the checksum. Ids of other forms have none. */
 export function withChecksum(genesis: Genesis): Genesis {
@@ -202,7 +202,7 @@ async function foundCluster(
     ...(node.seat?.isVoter === false && { voter: false }),
   }));
   const votes = guardMembership === undefined ? {} : { votes: { guardMembership } };
-  const { token, hash } = createClientToken('admin');
+  const admin = createClientToken('admin');
   const genesis: Genesis = {
     version: 1,
     clusterId: randomUUID(),
@@ -211,9 +211,9 @@ async function foundCluster(
     ...votes,
     ...(layout && { layout }),
     ...(recovery && { recovery }),
-    token: hash,
+    token: admin.hash,
   };
-  return { genesis, nodes, tokenText: `${token}\n` };
+  return { genesis, nodes, tokenText: `${admin.token}\n` };
 }
 
 /** The same with these places in each cell. All cells have one administrator's token. */

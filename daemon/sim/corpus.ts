@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { whyUnchangeable } from '../../sim/explore/change-plan.ts';
@@ -39,7 +39,7 @@ export const corpusFile = (seed: number, text: string, remarks: readonly string[
 
 /** Saves a run under a name that only the same run has. Returns the path. */
 export async function keep(directory: string, seed: number, text: string, remarks: readonly string[]): Promise<string> {
-  const path = join(directory, `${seed}-${createHash('sha256').update(text).digest('hex').slice(0, 8)}.txt`);
+  const path = join(directory, `${seed}-${hash('sha256', text).slice(0, 8)}.txt`);
   // If it fails, `save` says so.
   await mkdir(directory, { recursive: true }).catch(() => {});
   await save(path, corpusFile(seed, text, remarks));

@@ -60,7 +60,7 @@ export function parseMutant(name: string, text: string): Mutant {
 export function plant(name: string, text: string, { file, before, after }: Change): string {
   // Comments between the lines don't matter: they change more often than the code.
   const between = String.raw`\s*\n(?:\s*//.*\n)*\s*`;
-  const pattern = new RegExp(before.map((line) => line.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join(between), 'g');
+  const pattern = new RegExp(before.map((line) => RegExp.escape(line)).join(between), 'g');
   const found = [...text.matchAll(pattern)];
   if (found.length !== 1)
     throw new MutantError(`${name}: ${file} must have these lines once, not ${found.length} times: ${before.join(' / ')}`);

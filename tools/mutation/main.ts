@@ -1,7 +1,7 @@
 // `npm run test:mutation -- FOLDER`: puts small bugs into the sources, one at a time, and prints those that the quick
 // tests of the same folder don't notice. docs/internals/mutation.md has the method.
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -88,7 +88,7 @@ async function plant(stryker: Stryker, sources: readonly Source[], choose: (bugs
 }
 
 function drawn(bugs: readonly Bug[], size: number, seed: number): Bug[] {
-  const lots = bugs.map((bug) => ({ bug, lot: createHash('sha256').update(`${seed} ${bug.id}`).digest().readUInt32BE() }));
+  const lots = bugs.map((bug) => ({ bug, lot: hash('sha256', `${seed} ${bug.id}`, 'buffer').readUInt32BE() }));
   return lots
     .toSorted((a, b) => a.lot - b.lot)
     .slice(0, size)

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { hostname } from 'node:os';
 import { basename } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
@@ -217,12 +217,10 @@ function defaultIdOf(
   if (!isLasting) return tool && `${stem}-${process.pid}`;
   const folder = process.cwd();
   // Two clones often have the same name, and one clone may serve two accounts or kinds of tasks.
-  const digest = createHash('sha256')
-    .update(
-      JSON.stringify([folder, account, capabilities, types, queues, swarms, ...[dir, model, baseUrl].filter((each) => each !== undefined)]),
-    )
-    .digest('hex')
-    .slice(0, 6);
+  const digest = hash(
+    'sha256',
+    JSON.stringify([folder, account, capabilities, types, queues, swarms, ...[dir, model, baseUrl].filter((each) => each !== undefined)]),
+  ).slice(0, 6);
   return `${stem}-${basename(folder)
     .replaceAll(/[^\w-]+/g, '-')
     .slice(0, 40)}-${digest}`;

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { PayloadList } from '../../../src/client/calls/row-feed.ts';
 import { rowContent } from '../../../src/contract/row-content.ts';
 import { readBatch } from '../../cli/answers/batches.ts';
@@ -17,7 +17,7 @@ export interface EqualRows {
 /** Matches rows by their content, wherever they stand. Rows that are equal to each other are matched in their order. */
 export async function equalRows(list: PayloadList, batch: string, session: Session): Promise<EqualRows> {
   const { prompt, counts, columns } = await readBatch(batch, session);
-  const digestOf = (payload: unknown): string => createHash('sha256').update(rowContent(payload, prompt)).digest('binary');
+  const digestOf = (payload: unknown): string => hash('sha256', rowContent(payload, prompt), 'binary');
   const earlier = new Map<string, number[]>();
   let lost = counts.succeeded;
   for await (const page of rowPages(batch, new HistoryPages(session), { state: 'succeeded' }))

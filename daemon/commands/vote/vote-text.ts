@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { evidenceAnswer, voteAnswer } from '../../../src/contract/answers/votes.ts';
 import { itemOf, pickFields } from '../../../src/contract/lenient.ts';
@@ -94,7 +94,7 @@ interface Asked {
 
 /** The command for a ballot. A lying node may name the id of another vote, so it says what the vote is about. */
 export function castCommand(id: string, choice: string, { kind, subject, payload }: Asked): string {
-  const digest = payload === undefined ? '' : ` --payload-digest ${createHash('sha256').update(payload).digest('hex')}`;
+  const digest = payload === undefined ? '' : ` --payload-digest ${hash('sha256', payload)}`;
   return visible(`quorate vote cast ${id} ${choice}${digest} --kind ${quoted(kind)} --subject ${quoted(subject)}`);
 }
 

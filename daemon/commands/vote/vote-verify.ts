@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import { devDirectory } from '../../../src/client/contexts/cluster-choice.ts';
 import { commitSchema } from '../../../src/contract/change.ts';
@@ -136,7 +136,7 @@ async function verify(file: string, flags: VerifyFlags & { readonly genesis: str
     ...(flags.kind === undefined ? {} : { kind: flags.kind }),
     ...(flags.subject === undefined ? {} : { subject: flags.subject }),
     ...(flags.option === undefined ? {} : { option: flags.option }),
-    ...(payload === undefined ? {} : { payloadDigest: createHash('sha256').update(payload).digest('hex') }),
+    ...(payload === undefined ? {} : { payloadDigest: hash('sha256', payload) }),
     ...(flags.atPresent === true ? { nowMs: Date.now() } : {}),
     allowNoFaultTolerance: flags.allowNoFaultTolerance === true,
   };

@@ -1,4 +1,4 @@
-import { createHash, type X509Certificate } from 'node:crypto';
+import { hash, type X509Certificate } from 'node:crypto';
 
 /** The certificate authority of a cluster that makes its own certificates. Every node has it. Both parts are PEM. */
 export interface Authority {
@@ -8,6 +8,4 @@ export interface Authority {
 
 /** SHA-256 of a certificate's public key, in base64url. */
 export const keyFingerprintOf = ({ publicKey }: X509Certificate): string =>
-  createHash('sha256')
-    .update(publicKey.export({ type: 'spki', format: 'der' }))
-    .digest('base64url');
+  hash('sha256', publicKey.export({ type: 'spki', format: 'der' }), 'base64url');

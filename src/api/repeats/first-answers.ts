@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { Interruption } from '../../node/service.ts';
 import { settle } from '../../node/waits.ts';
@@ -98,4 +98,4 @@ function waitAmong(repeats: Set<() => void>, signal: Interruption | undefined): 
 }
 
 /** A short name for a request and its key. */
-export const requestDigest = (request: readonly unknown[]): string => createHash('sha256').update(JSON.stringify(request)).digest('base64');
+export const requestDigest = (request: readonly unknown[]): string => hash('sha256', JSON.stringify(request), 'base64');

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isThere } from '../../storage/files.ts';
@@ -11,7 +11,7 @@ export class RemoteAwayError extends SetupError {}
 
 /** Runs the trial of a push, and remembers its success. @throws RemoteAwayError if it has succeeded before. */
 export async function tryRemote({ recordsFolder, name }: Repository, trial: () => Promise<void>): Promise<void> {
-  const record = join(recordsFolder, `.remote-${createHash('sha256').update(name).digest('hex').slice(0, 16)}`);
+  const record = join(recordsFolder, `.remote-${hash('sha256', name).slice(0, 16)}`);
   try {
     await trial();
   } catch (error) {

@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 import { readlinkSync } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
@@ -18,10 +18,7 @@ let ownSpace: string | undefined;
 /** Names the processes whose pids this one sees. Containers and machines may share the folder, but not their pids. */
 function pidSpace(): string {
   try {
-    ownSpace ??= createHash('sha256')
-      .update(`${hostname()} ${readlinkSync('/proc/self/ns/pid')}`)
-      .digest('hex')
-      .slice(0, 6);
+    ownSpace ??= hash('sha256', `${hostname()} ${readlinkSync('/proc/self/ns/pid')}`).slice(0, 6);
   } catch {
     // A Mac has one space of pids, and changes its name with the network.
     ownSpace = '000000';

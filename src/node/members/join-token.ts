@@ -1,4 +1,4 @@
-import { createHash, randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import type { NodeId } from '../../core/ids.ts';
 import { signingKey, verifySignature } from '../../crypto/node.ts';
 import { fieldsOf, sortedEntries } from '../../crypto/roster-text.ts';
@@ -32,7 +32,7 @@ export interface JoinProof {
 
 type Newcomer = MemberInfo & { readonly role: string };
 
-const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest();
+const sha256 = (text: string): Buffer => hash('sha256', text, 'buffer');
 
 /** The name under which the log knows a token. */
 export const tokenHash = (tokenKey: string): string => sha256(tokenKey).toString('hex');
