@@ -1,6 +1,6 @@
+import { messageOf } from '../../src/core/errors.ts';
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../src/index.ts';
 import { keySchema } from '../cli/answers/keys.ts';
-import { messageOf } from '../cli/errors.ts';
 import { ApiError, Http, pause } from '../cli/http.ts';
 import { type PauseFigures, Pauses } from '../cli/pauses.ts';
 import { Loops } from './loops.ts';

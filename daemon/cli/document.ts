@@ -1,7 +1,8 @@
 import { type Document, isMap, isNode, isSeq, visit } from 'yaml';
+import { messageOf } from '../../src/core/errors.ts';
 import { InexactJson } from '../../src/core/exact-json.ts';
 import { isObject } from '../../src/core/object-of.ts';
-import { CliError, messageOf, usageError } from './errors.ts';
+import { CliError, usageError } from './errors.ts';
 import { type Item, jsonAt, jsonItems } from './json-items.ts';
 import { noteTo } from './output.ts';
 import { jsonSlipIn } from './slips.ts';

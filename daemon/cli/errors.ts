@@ -163,8 +163,6 @@ export const interrupted = (next?: string): CliError => new CliError(exitCodes.i
 
 export const isInterruption = (error: unknown): boolean => error instanceof CliError && error.exitCode === exitCodes.interrupted;
 
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-
 /** Gives the errors of the client library an exit code and the next step. */
 export const forPeople = <T>(work: Promise<T>): Promise<T> =>
   work.catch((error: unknown) => {

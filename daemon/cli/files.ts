@@ -1,8 +1,8 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { codeOf, isDiskFull } from '../../src/core/errors.ts';
+import { codeOf, isDiskFull, messageOf } from '../../src/core/errors.ts';
 import { isThere, syncPath } from '../../src/storage/files.ts';
-import { CliError, exitCodes, messageOf } from './errors.ts';
+import { CliError, exitCodes } from './errors.ts';
 
 export const alreadyExists = (path: string): CliError =>
   new CliError(exitCodes.error, `${path} already exists`, 'choose another name, or remove the file');

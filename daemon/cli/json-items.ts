@@ -1,7 +1,8 @@
+import { messageOf } from '../../src/core/errors.ts';
 import { InexactJson } from '../../src/core/exact-json.ts';
 import { endOfString } from '../../src/core/json-text.ts';
 import { parseJson } from '../../src/core/parse-json.ts';
-import { CliError, exitCodes, messageOf, usageError } from './errors.ts';
+import { CliError, exitCodes, usageError } from './errors.ts';
 import { jsonSlipIn } from './slips.ts';
 import { maxValueBytes, tooLarge } from './user-file.ts';
 

@@ -12,8 +12,9 @@ import {
 import { SettingsError } from '../../src/client/contexts/settings-file.ts';
 import { votersPath } from '../../src/client/contexts/voters-file.ts';
 import type { Environment } from '../../src/core/environment.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { writeDurably } from '../../src/storage/files.ts';
-import { CliError, exitCodes, messageOf, usageError } from './errors.ts';
+import { CliError, exitCodes, usageError } from './errors.ts';
 import { makeDirectory } from './files.ts';
 import type { GlobalFlags } from './settings.ts';
 

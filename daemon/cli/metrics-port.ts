@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { messageOf } from '../../src/core/errors.ts';
 import { port as portOf } from './arguments.ts';
-import { CliError, exitCodes, messageOf } from './errors.ts';
+import { CliError, exitCodes } from './errors.ts';
 
 export interface Address {
   readonly host: string;

@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { messageOf, usageError } from './errors.ts';
+import { messageOf } from '../../src/core/errors.ts';
+import { usageError } from './errors.ts';
 import { readSettings, readSettingsSync } from './user-file.ts';
 
 /** File with the first administrator's token, beside the genesis. */

@@ -1,7 +1,8 @@
 import { isUtf8 } from 'node:buffer';
+import { messageOf } from '../../src/core/errors.ts';
 import { parseJson } from '../../src/core/parse-json.ts';
 import { encodingOf } from '../../src/core/text-encoding.ts';
-import { messageOf, usageError } from './errors.ts';
+import { usageError } from './errors.ts';
 import { noteTo } from './output.ts';
 import { jsonAt } from './json-items.ts';
 import { exactTextIn, maxValueBytes, type Reader, readSettings, textIn, type UserFile, userFile } from './user-file.ts';

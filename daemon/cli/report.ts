@@ -1,7 +1,8 @@
 import { type Command, CommanderError } from 'commander';
 import * as z from 'zod';
+import { messageOf } from '../../src/core/errors.ts';
 import type { Context } from './context.ts';
-import { CliError, CommandExit, type ExitCode, exitCodes, messageOf } from './errors.ts';
+import { CliError, CommandExit, type ExitCode, exitCodes } from './errors.ts';
 import { meantBy } from './meant-command.ts';
 import { visible } from './output.ts';
 

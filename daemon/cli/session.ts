@@ -6,11 +6,12 @@ import { directoryFor, type VoterDirectory } from '../../src/client/link/voter-d
 import { hasLeft } from '../../src/client/link/voter-list.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 import type { Environment } from '../../src/core/environment.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { unitRemarks } from './arguments.ts';
 import { clusterInUse, mayLearnVoters } from './known-clusters.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
 import type { Context } from './context.ts';
-import { messageOf, usageError } from './errors.ts';
+import { usageError } from './errors.ts';
 import { Http } from './http.ts';
 import { noteMissing } from './missing-cells.ts';
 import { isOfThisMachine, readToken, tokenIn, trustIn, urlIn } from './operator-token.ts';

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
 import { pageWith } from '../../src/contract/lenient.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import type { Context } from './context.ts';
-import { CliError, exitCodes, messageOf } from './errors.ts';
+import { CliError, exitCodes } from './errors.ts';
 import { ApiError, everyItem } from './http.ts';
 import { openSession, type Session } from './session.ts';
 

@@ -4,9 +4,10 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
 import { boundedLines } from '../../src/client/bounded-lines.ts';
 import { maxSettingsBytes, settingsBytes } from '../../src/client/contexts/settings-file.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { decoded, EncodingError, encodingOf } from '../../src/core/text-encoding.ts';
 import type { Context } from './context.ts';
-import { CliError, messageOf, usageError } from './errors.ts';
+import { CliError, usageError } from './errors.ts';
 
 // Reads every file that a user hands over, and stdin (docs/reference/input.md).
 

@@ -1,5 +1,6 @@
+import { messageOf } from '../../src/core/errors.ts';
 import { markedTextIn, settingsFile } from './user-file.ts';
-import { messageOf, usageError } from './errors.ts';
+import { usageError } from './errors.ts';
 
 const minSecretBytes = 16;
 

@@ -1,8 +1,9 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { devName, endpointsIn, type KnownCluster } from '../../src/client/contexts/contexts-file.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import type { Context } from '../cli/context.ts';
-import { messageOf, usageError } from '../cli/errors.ts';
+import { usageError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
 import { clusterNamed, forgetVoters, readClusters, removeCluster, writeClusters } from '../cli/known-clusters.ts';
 import { printerOf } from '../cli/session.ts';

@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
+import { messageOf } from '../../src/core/errors.ts';
 import { statusSchema } from '../cli/answers/status.ts';
 import type { Context } from '../cli/context.ts';
-import { interrupted, messageOf } from '../cli/errors.ts';
+import { interrupted } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
 import { writeNewFile } from '../cli/files.ts';
 import type { Http } from '../cli/http.ts';

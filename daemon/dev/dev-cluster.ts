@@ -3,11 +3,12 @@ import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } fro
 import { open, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
+import { messageOf } from '../../src/core/errors.ts';
 import { factsOf, holdsFiles, isOfThisBoot, signalIfThere } from '../../src/executor/process/process-list.ts';
 import type { Genesis } from '../../src/index.ts';
 import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layout.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
-import { CliError, exitCodes, interrupted, messageOf, usageError } from '../cli/errors.ts';
+import { CliError, exitCodes, interrupted, usageError } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
 import { Http, pause } from '../cli/http.ts';
 import { adminTokenFile, readToken } from '../cli/operator-token.ts';

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import type * as Esbuild from 'esbuild';
 import { type Mutant, MutantError } from '../../sim/mutants/mutant.ts';
 import { type Switch, switchesOf, withSwitches } from '../../sim/mutants/switches.ts';
-import { messageOf } from '../cli/errors.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { plantIn } from './mutants.ts';
 
 /** A bundle of the sources with bugs in it, in a temporary folder. */

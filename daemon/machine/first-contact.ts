@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { keyFingerprintOf } from '../../src/api/port/authority.ts';
 import { dialFailureOf, dialMs } from '../../src/api/port/closed-port.ts';
-import { codeOf } from '../../src/core/errors.ts';
-import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { codeOf, messageOf } from '../../src/core/errors.ts';
+import { CliError, exitCodes } from '../cli/errors.ts';
 import { bareHostOf } from '../node/addresses.ts';
 import type { Invitation } from './invitation.ts';
 

@@ -3,10 +3,11 @@ import { dirname, isAbsolute, join, resolve } from 'node:path';
 import * as z from 'zod';
 import { machineKinds } from '../../src/contract/requests/machines.ts';
 import type { Environment } from '../../src/core/environment.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { withFolderLock } from '../../src/executor/process/folder-lock.ts';
 import { readIfThere, syncPath, writeDurably } from '../../src/storage/files.ts';
 import type { Context } from '../cli/context.ts';
-import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { CliError, exitCodes } from '../cli/errors.ts';
 import { makeDirectory, namingFullDisk } from '../cli/files.ts';
 
 // The user's data directory:

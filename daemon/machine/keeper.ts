@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { retryPauseMs } from '../../src/core/backoff.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import type { Context } from '../cli/context.ts';
-import { messageOf } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
 import { pause } from '../cli/http.ts';
 import { withoutSettings } from '../cli/settings.ts';

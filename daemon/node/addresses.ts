@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { createServer, isIPv6 } from 'node:net';
-import { codeOf } from '../../src/core/errors.ts';
+import { codeOf, messageOf } from '../../src/core/errors.ts';
 import type { NodeId } from '../../src/core/ids.ts';
-import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
+import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import type { NodeSettings } from './config.ts';
 import { isLoopback } from '../../src/core/loopback.ts';
 import { machineNames, sourceAddress } from './machine-addresses.ts';

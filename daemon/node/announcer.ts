@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { join } from 'node:path';
+import { messageOf } from '../../src/core/errors.ts';
 import { isLoopback } from '../../src/core/loopback.ts';
 import { type Logger, type MemberInfo, type Node, readIfThere, writeDurably } from '../../src/index.ts';
-import { messageOf } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { chooseAddress, portAddressIn, type Whereabouts } from './address-choice.ts';
 import { type Addresses, isWildcard } from './addresses.ts';

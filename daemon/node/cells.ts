@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { httpUrl } from '../../src/contract/url.ts';
 import { maxCells } from '../../src/core/cell.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { type CellBook, type CellRecord, type Genesis, type Logger, type SignedRoster, writeDurably } from '../../src/index.ts';
-import { messageOf } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { readSettings } from '../cli/user-file.ts';
 

@@ -1,9 +1,10 @@
 import { parse as parseToml, TomlError } from 'smol-toml';
 import { nearest } from '../../src/core/edit-distance.ts';
 import type { Environment } from '../../src/core/environment.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import type { GossipSettings, NodeConfig } from '../../src/index.ts';
 import { list, unitRemarks } from '../cli/arguments.ts';
-import { messageOf, usageError } from '../cli/errors.ts';
+import { usageError } from '../cli/errors.ts';
 import { clientVariables } from '../cli/settings.ts';
 import { tomlSlipIn } from '../cli/slips.ts';
 import { isNodeKey, keyHelp, nodeDefaults, type NodeKeys, nodeKeys } from './keys.ts';

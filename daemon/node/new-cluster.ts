@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { messageOf } from '../../src/core/errors.ts';
 import {
   foundStore,
   type Genesis,
@@ -17,7 +18,7 @@ import {
 } from '../../src/index.ts';
 import { isLoopback } from '../../src/core/loopback.ts';
 import { isThere } from '../../src/storage/files.ts';
-import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
+import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { fillDirectory } from '../cli/files.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { type Addresses, advertisedAddresses } from './addresses.ts';

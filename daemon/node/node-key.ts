@@ -1,6 +1,6 @@
-import { codeOf } from '../../src/core/errors.ts';
+import { codeOf, messageOf } from '../../src/core/errors.ts';
 import { loadIdentity } from '../../src/index.ts';
-import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { CliError, exitCodes } from '../cli/errors.ts';
 import { readSettings } from '../cli/user-file.ts';
 
 export const deniedCodes: ReadonlySet<string> = new Set(['EACCES', 'EPERM']);

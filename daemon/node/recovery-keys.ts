@@ -1,8 +1,9 @@
 import { requestSchema } from '../../src/contract/promotion.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { loadIdentity, signingKey, writeDurably } from '../../src/index.ts';
 import { isThere } from '../../src/storage/files.ts';
 import { type PromotionRequest, requestBytes } from '../../src/verify/promotion.ts';
-import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
+import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { readSettings } from '../cli/user-file.ts';
 
 /** A key of a person or a node. */

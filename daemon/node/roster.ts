@@ -3,6 +3,7 @@ import * as z from 'zod';
 import type { Tls } from '../../src/api/port/client-port.ts';
 import { untilFirstFlaw } from '../../src/contract/first-flaw.ts';
 import type { ClientTls } from '../../src/client/types.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import {
   isAnswerTo,
   LatestFile,
@@ -15,7 +16,7 @@ import {
   type SignedRoster,
   writeDurably,
 } from '../../src/index.ts';
-import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { CliError, exitCodes } from '../cli/errors.ts';
 import { Http, pause } from '../cli/http.ts';
 import { member } from './genesis.ts';
 

@@ -3,7 +3,7 @@ import type { Server } from 'node:http';
 import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { ApiOptions } from '../../src/api/server.ts';
-import { codeOf } from '../../src/core/errors.ts';
+import { codeOf, messageOf } from '../../src/core/errors.ts';
 import {
   type Genesis,
   loadIdentity,
@@ -17,7 +17,7 @@ import {
 } from '../../src/index.ts';
 import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
-import { CliError, exitCodes, messageOf, usageError } from '../cli/errors.ts';
+import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
 import { takeToken } from '../cli/token-flag.ts';

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { link, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { codeOf } from '../../src/core/errors.ts';
+import { codeOf, messageOf } from '../../src/core/errors.ts';
 import {
   type HistoryContents,
   type HistoryOwner,
@@ -15,7 +15,7 @@ import {
   syncPath,
 } from '../../src/index.ts';
 import { isThere } from '../../src/storage/files.ts';
-import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { CliError, exitCodes } from '../cli/errors.ts';
 import { alreadyExists } from '../cli/files.ts';
 
 /**

@@ -7,11 +7,12 @@ import { backlog, clientServer, closeServer } from '../../src/api/port/client-po
 import { untilFirstFlaw } from '../../src/contract/first-flaw.ts';
 import { pathOf, problem } from '../../src/api/problem.ts';
 import { maxOldMembers, promotionSchema, standingSchema } from '../../src/contract/promotion.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { type Logger, type Node, writeDurably } from '../../src/index.ts';
 import { isThere } from '../../src/storage/files.ts';
 import { flawOfPromotion, type Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
-import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { CliError, exitCodes } from '../cli/errors.ts';
 import { ApiError, type Http, pause } from '../cli/http.ts';
 import { cannotListen } from './addresses.ts';
 import type { NodeSettings } from './config.ts';

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { whyUnchangeable } from '../../sim/explore/change-plan.ts';
 import type { Trial } from '../../sim/explore/explorer.ts';
 import { parsePlan } from '../../sim/plan/plan-text.ts';
-import { messageOf, usageError } from '../cli/errors.ts';
+import { messageOf } from '../../src/core/errors.ts';
+import { usageError } from '../cli/errors.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { save } from './save.ts';
 

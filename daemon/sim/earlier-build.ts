@@ -2,9 +2,9 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Build } from '../../sim/world/build.ts';
 import { InvariantError } from '../../src/core/assert.ts';
-import { QuorateError } from '../../src/core/errors.ts';
+import { messageOf, QuorateError } from '../../src/core/errors.ts';
 import { newestVersion } from '../../src/state/versions.ts';
-import { messageOf, usageError } from '../cli/errors.ts';
+import { usageError } from '../cli/errors.ts';
 
 const modules = ['node/assembly', 'replica/snapshots/snapshots', 'state/state', 'state/versions', 'core/errors', 'core/assert'];
 /** This build's routes, streams and checks have to recognise these errors of the other. */

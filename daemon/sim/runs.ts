@@ -1,8 +1,9 @@
 import type { Recording } from '../../sim/picture/recording.ts';
 import type { Scenario } from '../../sim/plan/scenarios.ts';
 import type { RunResult } from '../../sim/run.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import type { Context } from '../cli/context.ts';
-import { messageOf, usageError } from '../cli/errors.ts';
+import { usageError } from '../cli/errors.ts';
 import { readSettingsSync } from '../cli/user-file.ts';
 import { type JobFlags, seedsInProcesses, seedsOf, simulate } from './seed-runs.ts';
 import { save } from './save.ts';

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
-import { CliError, exitCodes, messageOf } from '../cli/errors.ts';
+import { messageOf } from '../../src/core/errors.ts';
+import { CliError, exitCodes } from '../cli/errors.ts';
 
 /** Writes a file that a flag has named. @throws CliError */
 export async function save(path: string, text: string): Promise<void> {

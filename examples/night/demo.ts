@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
-import { messageOf } from '../../daemon/cli/errors.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { ProcessCluster, steady } from '../../test/support/processes/process-cluster.ts';
 import { installStandIn } from './install-stand-in.ts';
 import { landBeforeLunch } from './lunch.ts';

@@ -1,5 +1,4 @@
-import { inspect } from 'node:util';
-import { failure, type FailureCode, QuorateError } from '../core/errors.ts';
+import { failure, type FailureCode, messageOf, QuorateError } from '../core/errors.ts';
 import type { ResultValue } from '../state/results.ts';
 
 export function ofKind<K extends ResultValue['kind']>(value: ResultValue, kind: K): Extract<ResultValue, { kind: K }> {
@@ -15,16 +14,6 @@ export function orNone(error: unknown): undefined {
 
 export const failedWith = (error: unknown, ...codes: readonly FailureCode[]): boolean =>
   error instanceof QuorateError && codes.includes(error.code);
-
-/** Handlers may throw any value, even one that `String` can't convert, or that throws when it is read. */
-export function messageOf(error: unknown): string {
-  try {
-    const said: unknown = error instanceof Error ? error.message || error.name : error;
-    return typeof said === 'string' ? said : inspect(said);
-  } catch {
-    return 'the handler threw an error that has no readable message';
-  }
-}
 
 /** The message without the code of a `QuorateError`, to be quoted in another one. */
 export const reasonIn = (error: unknown): string => (error instanceof QuorateError ? error.failure.detail : messageOf(error));

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
 import { flawOfValues, type ValueChanges } from '../core/agent-values.ts';
-import { failure, QuorateError } from '../core/errors.ts';
+import { failure, messageOf, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
 import { exactJsonOf, hiddenContentOf } from '../core/json-value.ts';
 import { isObject } from '../core/object-of.ts';
@@ -13,7 +13,6 @@ import { isLockName, lockNameRule } from '../state/locks.ts';
 import { submissionOf, type TaskBody } from '../state/submission.ts';
 import { queuedFields, usageField } from '../state/work-fields.ts';
 import { clientOptions } from '../tasks/task-options.ts';
-import { messageOf } from './answers.ts';
 import type { Consistency, KeyChange, NewAgent, ReadOptions, TaskQuery, TaskSubmission, Usage } from './types.ts';
 
 // Checks of what callers pass. Programs without types may pass anything, and every failure is a `QuorateError`.
@@ -246,7 +245,7 @@ function named<T>(make: () => T): T {
   try {
     return make();
   } catch (error) {
-    throw new QuorateError(failure('invalid_argument', error instanceof Error ? error.message : String(error)), { cause: error });
+    throw new QuorateError(failure('invalid_argument', messageOf(error)), { cause: error });
   }
 }
 

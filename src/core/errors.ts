@@ -91,6 +91,9 @@ export const failure = (code: FailureCode, detail: string, data?: Failure['data'
 export const codeOf = (error: unknown): string =>
   error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : '';
 
+/** The message of a caught value. An `AggregateError` of Node.js has none, and gives its name. */
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message || error.name : String(error));
+
 /** EDQUOT on Linux and on macOS. Node.js has no name for it. */
 const quotaErrors: readonly unknown[] = [-122, -69];
 

@@ -2,6 +2,7 @@ import { Ajv, type ErrorObject, type Options } from 'ajv';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
 import { BoundedMap } from '../core/bounded-map.ts';
+import { messageOf } from '../core/errors.ts';
 import { linearPattern } from './linear-pattern.ts';
 import { withinTime } from './time-limit.ts';
 
@@ -34,7 +35,7 @@ export function flawOfResult(schema: string, result: string): string | undefined
     const flaw = (checks.get(schema) ?? checkFor(JSON.parse(schema)))(JSON.parse(result));
     return flaw && `the answer doesn't fit the task's schema: ${flaw}`;
   } catch (error) {
-    return `the answer can't be checked against the task's schema: ${error instanceof Error ? error.message : String(error)}`;
+    return `the answer can't be checked against the task's schema: ${messageOf(error)}`;
   }
 }
 

@@ -1,6 +1,7 @@
 import { peerIdFromString } from '@libp2p/peer-id';
 import { createLibp2p, type Libp2p } from 'libp2p';
 import { assert } from '../core/assert.ts';
+import { messageOf } from '../core/errors.ts';
 import { type NodeId, nodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import { DelayLine } from './delay-line.ts';
@@ -449,7 +450,7 @@ function portOf(node: Libp2p): number {
 
 // libp2p reports the system's error only within its own message text.
 function listenError({ host, port }: HostPort, cause: unknown): ListenError {
-  const text = cause instanceof Error ? cause.message : String(cause);
+  const text = messageOf(cause);
   if (text.includes('EADDRINUSE'))
     return new ListenError('port_in_use', `cannot listen on ${host}:${port}: the port is already in use`, { cause });
   const reason = /\bE[A-Z]{4,}\b/.exec(text)?.[0] ?? text.split('\n', 1)[0];

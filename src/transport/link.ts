@@ -1,5 +1,6 @@
 import { assert, defined } from '../core/assert.ts';
 import { localNetworkAdvice } from '../core/connect-errors.ts';
+import { messageOf } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import { linkVersions } from '../core/link-versions.ts';
 import type { Logger } from '../core/logger.ts';
@@ -281,8 +282,6 @@ export class PeerLink {
     this.#dueFlush ??= setImmediate(() => this.flush());
   }
 }
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** For the causes of a failed dial that a person has to remove. */
 function warningOf(reason: string): string | undefined {

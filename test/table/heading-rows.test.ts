@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { messageOf } from '../../src/client/answers.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { sheetOf, tableIn } from '../support/executor/workbooks.ts';
 
 const years = 'Firm,2025,,2026,\n,Sales,Profit,Sales,Profit\nAcme,10,1,12,2\nBolt,20,3,22,4';

@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { parse } from 'csv-parse/sync';
 import { readXlsx } from 'hucre/xlsx';
-import { messageOf } from '../../src/client/answers.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { columnsOfTable, type TableBatch, type TableRow } from '../../src/table/result-columns.ts';
 import { workbookBytes } from '../../src/table/write-workbook.ts';
 import { saved, sheetOf, tableIn, workbookWith, zipOf } from '../support/executor/workbooks.ts';

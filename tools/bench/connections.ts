@@ -4,9 +4,10 @@ import { lanes, Latencies, withOwnCluster } from '../../daemon/bench/measuring.t
 import { announce, BenchProgress } from '../../daemon/bench/progress.ts';
 import { someOf, wholeNumber } from '../../daemon/cli/arguments.ts';
 import type { Context } from '../../daemon/cli/context.ts';
-import { CliError, exitCodes, messageOf } from '../../daemon/cli/errors.ts';
+import { CliError, exitCodes } from '../../daemon/cli/errors.ts';
 import { pause } from '../../daemon/cli/http.ts';
 import { createClient } from '../../src/client/client.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { encodeStreamMessage } from '../../src/wire/stream.ts';
 import { useOf } from './footprint.ts';
 

@@ -4,7 +4,8 @@ import type { Command } from 'commander';
 import * as z from 'zod';
 import { wholeNumber } from '../../daemon/cli/arguments.ts';
 import type { Context } from '../../daemon/cli/context.ts';
-import { CliError, exitCodes, interrupted, messageOf } from '../../daemon/cli/errors.ts';
+import { CliError, exitCodes, interrupted } from '../../daemon/cli/errors.ts';
+import { messageOf } from '../../src/core/errors.ts';
 import { withCommit } from '../build/built-commit.ts';
 
 /** Release 1.4.0. `upgrade next` skips no state version, so this must be the last release before this one. */

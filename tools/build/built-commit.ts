@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import * as z from 'zod';
-import { CliError, exitCodes, interrupted, messageOf } from '../../daemon/cli/errors.ts';
+import { CliError, exitCodes, interrupted } from '../../daemon/cli/errors.ts';
+import { messageOf } from '../../src/core/errors.ts';
 
 const execute = promisify(execFile);
 const root = fileURLToPath(new URL('../../..', import.meta.url));

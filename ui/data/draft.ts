@@ -2,7 +2,7 @@ import { signal } from '@preact/signals';
 import { feedRows, type PayloadList, roomWaitMs, type TakenRows } from '../../src/client/calls/row-feed.ts';
 import { schemaOfFields } from '../../src/contract/answer-fields.ts';
 import { checkTemplate } from '../../src/contract/template.ts';
-import { QuorateError } from '../../src/core/errors.ts';
+import { messageOf, QuorateError } from '../../src/core/errors.ts';
 import { ListError } from '../../src/table/list-error.ts';
 import { batchPath } from './changes.ts';
 import { change, Refusal, refusalOf } from './request.ts';
@@ -44,8 +44,7 @@ addEventListener('beforeunload', (event) => sentRows.peek() === undefined || eve
 
 const previewedRows = 20;
 
-const messageOf = (error: unknown): string =>
-  error instanceof QuorateError ? error.failure.detail : error instanceof Error ? error.message : String(error);
+const reasonOf = (error: unknown): string => (error instanceof QuorateError ? error.failure.detail : messageOf(error));
 
 /** The form has controls in place of the command line's flags. */
 const withControls = (text: string): string =>
@@ -75,7 +74,7 @@ export async function readFile({ file, choices, sheets }: Omit<Draft, 'phase'>):
     (error: unknown): Draft => ({
       ...reading,
       sheets: (error instanceof ListError ? error.sheets : undefined) ?? sheets,
-      phase: { is: 'refused', why: messageOf(error) + adviceOf(error) },
+      phase: { is: 'refused', why: reasonOf(error) + adviceOf(error) },
     }),
   );
   // Another file may have been dropped meanwhile.
@@ -112,7 +111,7 @@ export function orderOf({ id, type, prompt, fields, race, agree, budget }: Terms
     };
     return { task, budget: budget.trim() === '' ? undefined : { usd: Number(budget) } };
   } catch (error) {
-    return messageOf(error);
+    return reasonOf(error);
   }
 }
 
@@ -131,7 +130,7 @@ export async function submitDraft(id: string, list: PayloadList): Promise<number
     }
     return created;
   } catch (error) {
-    throw error instanceof Refusal ? error : new Refusal(400, messageOf(error));
+    throw error instanceof Refusal ? error : new Refusal(400, reasonOf(error));
   } finally {
     sentRows.value = undefined;
   }

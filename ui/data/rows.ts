@@ -1,3 +1,4 @@
+import { messageOf } from '../../src/core/errors.ts';
 import { shareText } from '../../src/table/trial.ts';
 import type { Batch, Rows } from './answers.ts';
 import { batchPath } from './changes.ts';
@@ -38,7 +39,7 @@ export async function downloadRows(batch: Batch, format: 'csv' | 'xlsx'): Promis
     const file = await resultsFile(format, batch, () => pagesOf(batch.id), { expand: true, share, note: (text) => void notes.push(text) });
     download(`${batch.id}.${format}`, file);
   } catch (error) {
-    throw new Refusal(400, `No file was saved: ${error instanceof Error ? error.message : String(error)}`);
+    throw new Refusal(400, `No file was saved: ${messageOf(error)}`);
   }
   return notes;
 }

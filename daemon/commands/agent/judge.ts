@@ -3,7 +3,7 @@ import { voteQuestion } from '../../../src/contract/answers/agents.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { BoundedMap } from '../../../src/core/bounded-map.ts';
 import type { Environment } from '../../../src/core/environment.ts';
-import { messageOf } from '../../cli/errors.ts';
+import { messageOf } from '../../../src/core/errors.ts';
 import { ApiError, type Http } from '../../cli/http.ts';
 import { leakText, type SecretValues } from '../../../src/executor/process/secret-values.ts';
 import { Subprocess } from '../../../src/executor/process/subprocess.ts';

@@ -1,8 +1,9 @@
 import type { Command } from 'commander';
+import { messageOf } from '../../../src/core/errors.ts';
 import { isThere } from '../../../src/storage/files.ts';
 import type { PromotionRequest } from '../../../src/verify/promotion.ts';
 import type { Context } from '../../cli/context.ts';
-import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { factLines } from '../../cli/facts.ts';
 import { alreadyExists } from '../../cli/files.ts';

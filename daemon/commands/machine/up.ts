@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
 import * as z from 'zod';
 import { devDirectory } from '../../../src/client/contexts/cluster-choice.ts';
+import { messageOf } from '../../../src/core/errors.ts';
 import { isThere } from '../../../src/storage/files.ts';
 import type { Status } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
-import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { pause } from '../../cli/http.ts';
 import { forgetVoters } from '../../cli/known-clusters.ts';

@@ -1,9 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { drawSplit } from '../../../sim/picture/split.ts';
+import { messageOf } from '../../../src/core/errors.ts';
 import { statusSchema } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
-import { CliError, exitCodes, messageOf } from '../../cli/errors.ts';
+import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { noteIfOutside } from '../../cli/member-names.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';

@@ -1,7 +1,8 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { messageOf } from '../../../src/core/errors.ts';
 import { durationFrom, wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
-import { messageOf, usageError } from '../../cli/errors.ts';
+import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { pause } from '../../cli/http.ts';
 import { type Address, address, withMetricsPort } from '../../cli/metrics-port.ts';

@@ -1,7 +1,7 @@
 import type { Recording } from '../../../sim/picture/recording.ts';
 import type { RunResult } from '../../../sim/run.ts';
+import { messageOf } from '../../../src/core/errors.ts';
 import type { Context } from '../../cli/context.ts';
-import { messageOf } from '../../cli/errors.ts';
 import { failWith, worstOf } from '../../sim/seed-runs.ts';
 import { lineOf, runHere, runInProcesses, type SimFlags, worldFlags } from '../../sim/runs.ts';
 import { save } from '../../sim/save.ts';

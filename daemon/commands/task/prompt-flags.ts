@@ -2,9 +2,10 @@ import { isAscii, isUtf8 } from 'node:buffer';
 import { statSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { schemaOfFields } from '../../../src/contract/answer-fields.ts';
+import { messageOf } from '../../../src/core/errors.ts';
 import { maxPromptLength } from '../../../src/core/instructions.ts';
 import { isObject } from '../../../src/core/object-of.ts';
-import { messageOf, usageError } from '../../cli/errors.ts';
+import { usageError } from '../../cli/errors.ts';
 import { jsonOf } from '../../cli/payload.ts';
 import { markedTextIn, maxValueBytes, pathIn, type Reader, textIn, userFile, withPlainLines } from '../../cli/user-file.ts';
 

@@ -7,7 +7,7 @@ import { browserGuard } from '../../../src/api/port/access.ts';
 import { dialMs } from '../../../src/api/port/closed-port.ts';
 import { problem, type Problem } from '../../../src/api/problem.ts';
 import type { ClientTls } from '../../../src/client/types.ts';
-import { messageOf } from '../../cli/errors.ts';
+import { messageOf } from '../../../src/core/errors.ts';
 
 export interface DashboardSource {
   readonly token: string | undefined;

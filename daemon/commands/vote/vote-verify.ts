@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import { devDirectory } from '../../../src/client/contexts/cluster-choice.ts';
 import { commitSchema } from '../../../src/contract/change.ts';
 import { pageWith } from '../../../src/contract/lenient.ts';
+import { messageOf } from '../../../src/core/errors.ts';
 import { jsonIn } from '../../../src/core/parse-json.ts';
 import {
   type CertificateDocument,
@@ -16,7 +17,7 @@ import {
   verifyEvidence,
 } from '../../../src/verify/index.ts';
 import type { Context } from '../../cli/context.ts';
-import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { noteTo, visible } from '../../cli/output.ts';
 import { bytesOf } from '../../cli/payload.ts';

@@ -1,10 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
 import { pageWith } from '../../../src/contract/lenient.ts';
+import { messageOf } from '../../../src/core/errors.ts';
 import { membersSchema } from '../../cli/answers/status.ts';
 import { choiceIn, durationFrom, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
-import { CliError, exitCodes, messageOf, usageError } from '../../cli/errors.ts';
+import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { exactTextOf } from '../../cli/payload.ts';
 import { openSession, operatorFlag, type Session } from '../../cli/session.ts';

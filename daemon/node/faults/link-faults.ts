@@ -2,8 +2,9 @@ import { watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import * as z from 'zod';
+import { messageOf } from '../../../src/core/errors.ts';
 import type { Logger } from '../../../src/index.ts';
-import { messageOf, usageError } from '../../cli/errors.ts';
+import { usageError } from '../../cli/errors.ts';
 
 /** In the data directory of a node that was started with `--dev-faults`; names are those of members. */
 export const faultsFile = 'faults.json';

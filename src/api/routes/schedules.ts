@@ -3,7 +3,7 @@ import { scheduleAnswer, schedulesAnswer } from '../../contract/answers/schedule
 import { emptyBody, noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
 import { scheduleBody, scheduleParams } from '../../contract/requests/schedules.ts';
 import type { ViewOf } from '../../contract/view.ts';
-import { failure, QuorateError } from '../../core/errors.ts';
+import { failure, messageOf, QuorateError } from '../../core/errors.ts';
 import { instructionsLength } from '../../core/instructions.ts';
 import { weightOfJson } from '../../core/json-text.ts';
 import type { NodeService } from '../../node/service.ts';
@@ -111,7 +111,7 @@ function firstDate({ cron, tz }: Pick<Schedule, 'cron' | 'tz'>, ts: number): num
     try {
       return new CronDates(given).after(ts);
     } catch (error) {
-      throw invalid(path, error instanceof Error ? error.message : String(error));
+      throw invalid(path, messageOf(error));
     }
   };
   dateOr('tz', { cron: '* * * * *', tz });

@@ -1,6 +1,6 @@
 import { type Cell, cellOfKey } from '../../core/cell.ts';
 import { wrongCell } from '../../state/cells.ts';
-import { type Failure, failure, QuorateError } from '../../core/errors.ts';
+import { type Failure, failure, messageOf, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId } from '../../core/ids.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { type Logger, silentLogger } from '../../core/logger.ts';
@@ -188,7 +188,7 @@ export function logBug(error: unknown, logger: Logger): void {
 
 export function failureOf(error: unknown, logger = silentLogger): Failure {
   logBug(error, logger);
-  return error instanceof QuorateError ? error.failure : failure('internal', error instanceof Error ? error.message : String(error));
+  return error instanceof QuorateError ? error.failure : failure('internal', messageOf(error));
 }
 
 const invalid = (detail: string): QuorateError => new QuorateError(failure('invalid_argument', detail));

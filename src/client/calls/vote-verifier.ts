@@ -1,7 +1,6 @@
 import { BoundedMap } from '../../core/bounded-map.ts';
-import { failure, QuorateError } from '../../core/errors.ts';
+import { failure, messageOf, QuorateError } from '../../core/errors.ts';
 import { type CertificateDocument, certificateVerifier, type Verdict } from '../../verify/index.ts';
-import { messageOf } from '../answers.ts';
 import { sha256Of } from '../arguments.ts';
 import type { EndedVote, VoteDecision, VoteTerms } from './vote-types.ts';
 

@@ -1,6 +1,5 @@
 import type { Environment } from '../../core/environment.ts';
-import { codeOf } from '../../core/errors.ts';
-import { messageOf } from '../answers.ts';
+import { codeOf, messageOf } from '../../core/errors.ts';
 import { headerToken } from '../arguments.ts';
 import { endpointsOf } from '../link/endpoints.ts';
 import type { VoterMemory } from '../link/voter-list.ts';

@@ -1,7 +1,7 @@
 import { clusterHeader } from '../../core/proofs.ts';
 import { bytesType } from '../../core/bytes.ts';
 import { isDistrust, isUnconnected } from '../../core/connect-errors.ts';
-import { codeOf, type Failure, failure, type FailureCode } from '../../core/errors.ts';
+import { codeOf, type Failure, failure, type FailureCode, messageOf } from '../../core/errors.ts';
 import { isOperatorToken } from '../../state/tokens.ts';
 import { limit } from '../timers.ts';
 import { fileIn, jsonOrNone, piecesOf } from './http-body.ts';
@@ -158,8 +158,6 @@ export class HttpExchange {
 /** A likely reason why a node closes a new connection at once. */
 const handshakeHint = (endpoint: string): string =>
   endpoint.startsWith('https:') ? ' (it may want a certificate of this client)' : ' (if it has TLS, its address begins with https://)';
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 function urlOf(endpoint: string, path: string, query: HttpQuery = {}): string {
   const url = new URL(path, endpoint);

@@ -1,4 +1,4 @@
-import { type Failure, failure, isDefinite, QuorateError } from '../../core/errors.ts';
+import { type Failure, failure, isDefinite, messageOf, QuorateError } from '../../core/errors.ts';
 import { afterLostAnswer } from '../../core/retry.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import { resultsIn } from '../../state/batch-results.ts';
@@ -312,7 +312,7 @@ export function encoded(what: string, encode: () => Uint8Array): Uint8Array | Fa
     if (bytes.length <= maxCommandBytes) return bytes;
     return failure('too_large', `a ${what} of ${kib(bytes.length)} can't be sent; the limit is ${kib(maxCommandBytes)}`);
   } catch (error) {
-    return failure('invalid_argument', `a field of the ${what} can't be sent: ${error instanceof Error ? error.message : String(error)}`);
+    return failure('invalid_argument', `a field of the ${what} can't be sent: ${messageOf(error)}`);
   }
 }
 

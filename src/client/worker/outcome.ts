@@ -1,6 +1,6 @@
+import { inspect } from 'node:util';
 import { maxErrorLength, maxNoteLength, maxRestMs, maxStackLength } from '../../state/bounds.ts';
 import type { RestRequest } from '../../tasks/resting.ts';
-import { messageOf } from '../answers.ts';
 import { jsonOf } from '../arguments.ts';
 import { FatalTaskError, WorkerUnavailableError } from './handler.ts';
 import type { Surroundings } from '../surroundings.ts';
@@ -28,7 +28,7 @@ export const bytesOfOutcome = (outcome: HandlerOutcome): number =>
   Buffer.byteLength(outcome.is === 'result' ? (outcome.json ?? '') : JSON.stringify(outcome));
 
 export function outcomeOfThrown(thrown: unknown, surroundings: Pick<Surroundings, 'stackOf'>): Thrown {
-  const error = shortenedText(messageOf(thrown), maxErrorLength);
+  const error = shortenedText(thrownText(thrown), maxErrorLength);
   // Even `instanceof` throws for some values, such as a revoked proxy.
   try {
     if (thrown instanceof WorkerUnavailableError)
@@ -56,7 +56,7 @@ function stackWithCauses(thrown: unknown, { stackOf }: Pick<Surroundings, 'stack
     for (const cause of causes) if (cause !== undefined && errors.size < maxErrors) errors.add(cause);
   }
   const between = '\nCaused by: ';
-  const textOf = (each: unknown): string => (each instanceof Error ? stackOf?.(each) : undefined) ?? messageOf(each);
+  const textOf = (each: unknown): string => (each instanceof Error ? stackOf?.(each) : undefined) ?? thrownText(each);
   return [...errors].map((each) => shortenedText(textOf(each), Math.floor(maxStackLength / errors.size) - between.length)).join(between);
 }
 
@@ -66,4 +66,14 @@ export function shortenedText(text: string, maxLength: number): string {
   const tail = Math.floor((maxLength - mark.length) / 2);
   const fitting = text.length <= maxLength ? text : text.slice(0, maxLength - mark.length - tail) + mark + text.slice(-tail);
   return fitting.replaceAll(/\p{Cs}/gu, '\uFFFD');
+}
+
+/** Handlers may throw any value, even one that `String` can't convert, or that throws when it is read. */
+function thrownText(error: unknown): string {
+  try {
+    const said: unknown = error instanceof Error ? error.message || error.name : error;
+    return typeof said === 'string' ? said : inspect(said);
+  } catch {
+    return 'the handler threw an error that has no readable message';
+  }
 }

@@ -1,6 +1,7 @@
-import { failedWith, messageOf } from '../../client/answers.ts';
+import { failedWith } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
 import { familyOf, isSamePlace } from '../../contract/repository.ts';
+import { messageOf } from '../../core/errors.ts';
 import type { Execution } from '../execution/execution.ts';
 import { unavailable } from '../execution/unavailable.ts';
 import type { Repository } from '../git/repository.ts';

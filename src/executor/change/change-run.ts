@@ -1,11 +1,11 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, WorkerUnavailableError } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
 import type { Change, Revision } from '../../contract/change.ts';
 import { plainTextOf } from '../../contract/prompt.ts';
+import { messageOf } from '../../core/errors.ts';
 import type { Workspace } from '../drivers/driver.ts';
 import type { Execution } from '../execution/execution.ts';
 import { changedPaths, type Diff, diffOf, someOf } from '../git/diff.ts';

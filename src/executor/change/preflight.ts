@@ -1,6 +1,6 @@
 import { realpath } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
-import { messageOf } from '../../client/answers.ts';
+import { messageOf } from '../../core/errors.ts';
 import type { Driver } from '../drivers/driver.ts';
 import type { ExecutorHost } from '../execution/host.ts';
 import { openForge } from '../forge/open-forge.ts';

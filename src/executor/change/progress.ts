@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { messageOf } from '../../client/answers.ts';
 import { commitSchema } from '../../contract/change.ts';
+import { messageOf } from '../../core/errors.ts';
 import type { Execution } from '../execution/execution.ts';
 import type { Confine } from '../git/git.ts';
 import { oneAtATime } from '../git/one-at-a-time.ts';

@@ -1,8 +1,7 @@
 import { once } from 'node:events';
-import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
 import type { AfterJson } from '../../client/worker/step-context.ts';
-import { isDiskFull } from '../../core/errors.ts';
+import { isDiskFull, messageOf } from '../../core/errors.ts';
 import { type Execution, reportable } from '../execution/execution.ts';
 import { unavailable } from '../execution/unavailable.ts';
 import { GitError } from '../git/git.ts';

@@ -1,6 +1,6 @@
-import { messageOf } from '../../client/answers.ts';
 import { WorkerUnavailableError } from '../../client/index.ts';
 import { BoundedMap } from '../../core/bounded-map.ts';
+import { messageOf } from '../../core/errors.ts';
 import type { Execution } from '../execution/execution.ts';
 import { unavailable } from '../execution/unavailable.ts';
 import { minimalPrompt, UnexplainedError } from './trouble.ts';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, type Usage, WorkerUnavailableError } from '../../client/index.ts';
+import { messageOf } from '../../core/errors.ts';
 import { isName, namePattern } from '../../core/ids.ts';
 import type { Execution } from '../execution/execution.ts';
 import { WorkerBrokenError } from '../execution/unavailable.ts';

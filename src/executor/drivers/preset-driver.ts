@@ -1,6 +1,6 @@
-import { messageOf } from '../../client/answers.ts';
 import { type QuorateClient, type Usage, WorkerUnavailableError } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
+import { messageOf } from '../../core/errors.ts';
 import type { Execution } from '../execution/execution.ts';
 import { WorkerBrokenError } from '../execution/unavailable.ts';
 import { thisMachine } from '../process/machine.ts';

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
-import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
 import { asWork, leaseWatchOf } from '../../client/worker/handler-call.ts';
 import { isCancelled } from '../../client/worker/task-runner.ts';
 import type { Environment } from '../../core/environment.ts';
+import { messageOf } from '../../core/errors.ts';
 import type { Execution } from '../execution/execution.ts';
 import { hasEndedWithWorker } from '../execution/host.ts';
 import { resultOfOutput } from '../execution/result.ts';

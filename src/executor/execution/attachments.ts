@@ -1,9 +1,8 @@
 import type { Dirent } from 'node:fs';
 import { lstat, mkdir, readdir, realpath, rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, type TaskContext } from '../../client/index.ts';
-import { QuorateError } from '../../core/errors.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { fileBounds } from '../../state/bounds.ts';
 import { refusalOfFile } from '../../state/file-rules.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
-import { messageOf } from '../../client/answers.ts';
 import { type TaskContext, type TaskHandler, type WorkerTask, WorkerUnavailableError } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
+import { messageOf } from '../../core/errors.ts';
 import { ExitError } from '../process/exit-error.ts';
 import { withAttachments } from './attachments.ts';
 import { Checkpoint } from './checkpoint.ts';

@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
+import { messageOf } from '../../core/errors.ts';
 import { parseJson } from '../../core/parse-json.ts';
 import { maxResultLength } from '../../state/bounds.ts';
 import type { Printed } from '../process/subprocess.ts';

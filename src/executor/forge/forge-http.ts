@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { messageOf } from '../../client/answers.ts';
 import { localNetworkHint } from '../../client/link/local-network.ts';
 import type { HttpAnswer } from '../../client/link/secure-fetch.ts';
 import type { Environment } from '../../core/environment.ts';
+import { messageOf } from '../../core/errors.ts';
 import { jsonIn } from '../../core/parse-json.ts';
 import { outboundFetch } from '../network/outbound-fetch.ts';
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { messageOf } from '../../client/answers.ts';
 import type { Environment } from '../../core/environment.ts';
+import { messageOf } from '../../core/errors.ts';
 import type { Repository } from '../git/repository.ts';
 import { SetupError } from '../setup-error.ts';
 import { ForgeBusyError, ForgeHttp } from './forge-http.ts';

@@ -1,7 +1,7 @@
 import { access, constants, mkdir, realpath } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
-import { messageOf } from '../../client/answers.ts';
 import type { Environment } from '../../core/environment.ts';
+import { messageOf } from '../../core/errors.ts';
 import { SecretValues } from '../process/secret-values.ts';
 import { SetupError } from '../setup-error.ts';
 import { exactSettingsFor, isBelow } from './file-system.ts';

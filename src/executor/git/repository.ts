@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { messageOf } from '../../client/answers.ts';
 import { commitSchema } from '../../contract/change.ts';
 import { familyOf, idInFamily } from '../../contract/repository.ts';
+import { messageOf } from '../../core/errors.ts';
 import type { TaskSource } from '../../core/source.ts';
 import { withFolderLock } from '../process/folder-lock.ts';
 import type { SecretValues } from '../process/secret-values.ts';

@@ -1,5 +1,5 @@
 import { readdir, stat } from 'node:fs/promises';
-import { messageOf } from '../../client/answers.ts';
+import { messageOf } from '../../core/errors.ts';
 import { dayMs } from '../../state/bounds.ts';
 import { isThere } from '../../storage/files.ts';
 import { removeKeptBefore } from './kept-files.ts';

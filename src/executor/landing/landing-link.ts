@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { failedWith, messageOf } from '../../client/answers.ts';
+import { failedWith } from '../../client/answers.ts';
 import type { TaskRecord, WorkerTask } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
 import {
@@ -13,6 +13,7 @@ import {
 } from '../../contract/landing.ts';
 import { type ChangeAnswer, changeAnswer } from '../../contract/reviews.ts';
 import { renderTemplate } from '../../contract/template.ts';
+import { messageOf } from '../../core/errors.ts';
 import { landingLimits } from '../../core/landing.ts';
 import { maxReviewLength } from '../../state/bounds.ts';
 import type { Execution } from '../execution/execution.ts';

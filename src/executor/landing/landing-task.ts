@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto';
 import * as z from 'zod';
-import { failedWith, messageOf } from '../../client/answers.ts';
+import { failedWith } from '../../client/answers.ts';
 import { FatalTaskError } from '../../client/index.ts';
 import { isFinal, shortfallOf } from '../../contract/landing-end.ts';
 import { type LandingItem, type LandingOrder, landingOrderSchema, pruneOrderSchema } from '../../contract/landing.ts';
 import type { Environment } from '../../core/environment.ts';
+import { messageOf } from '../../core/errors.ts';
 import { cloneCapability, landingCapabilities, wakeSignal } from '../../core/landing.ts';
 import { stepLimits } from '../../core/steps.ts';
 import { changeEnv } from '../change/flag-command.ts';

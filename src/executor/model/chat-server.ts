@@ -1,6 +1,6 @@
-import { messageOf } from '../../client/answers.ts';
 import { localNetworkHint } from '../../client/link/local-network.ts';
 import type { Environment } from '../../core/environment.ts';
+import { messageOf } from '../../core/errors.ts';
 import { outboundFetch } from '../network/outbound-fetch.ts';
 import { type ChatExchange, type ChatReply, chatReplyOf } from './chat-reply.ts';
 

@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { messageOf } from '../../client/answers.ts';
 import { FatalTaskError, type StepRun, type TaskContext } from '../../client/index.ts';
 import { stepNotesOf } from '../../client/worker/handler-call.ts';
+import { messageOf } from '../../core/errors.ts';
 import { landingType } from '../../core/landing.ts';
 import { withdrawalOf } from '../../core/steps.ts';
 import { scheduleOfTask } from '../../state/schedules.ts';

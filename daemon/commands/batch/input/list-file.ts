@@ -3,11 +3,12 @@ import { createReadStream } from 'node:fs';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { messageOf } from '../../../../src/core/errors.ts';
 import { containerOf, type FileBytes } from '../../../../src/table/file-bytes.ts';
 import { ListError } from '../../../../src/table/list-error.ts';
 import { workbookBounds } from '../../../../src/table/workbook/flaws.ts';
 import type { Context } from '../../../cli/context.ts';
-import { CliError, exitCodes, interrupted, messageOf, usageError } from '../../../cli/errors.ts';
+import { CliError, exitCodes, interrupted, usageError } from '../../../cli/errors.ts';
 import { pathIn, tooLarge } from '../../../cli/user-file.ts';
 
 /** Limit of a list, so that an endless pipe doesn't fill the disk. */

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { bareContext } from '../../../../daemon/cli/context.ts';
-import { messageOf } from '../../../../daemon/cli/errors.ts';
 import { withListFile } from '../../../../daemon/commands/batch/input/list-file.ts';
 import { type InputFlags, payloadsIn } from '../../../../daemon/commands/batch/input/payloads.ts';
+import { messageOf } from '../../../../src/core/errors.ts';
 
 function read(content: string | Buffer, name = 'list.csv', flags: InputFlags = {}, notes: string[] = []) {
   const context = bareContext({ out: () => {}, err: () => {}, readStdin: async () => content, encoding: () => flags.encoding });
