@@ -1,8 +1,9 @@
 import { InvalidArgumentError } from 'commander';
+import { dayMs } from '../../src/core/dates.ts';
 
 const form = /^(?:(\d{4}-\d\d-\d\d|today|tomorrow)[t\s]*)?(?:(\d\d?):(\d\d)(:\d\d(?:\.\d+)?)?\s*(z|utc|[+-]\d\d:?\d\d)?)?$/;
 
-const [minuteMs, dayMs] = [60_000, 86_400_000];
+const minuteMs = 60_000;
 
 /** The offset of this machine's time zone from UTC at a time. */
 const localOffsetMs = (unixMs: number): number => -new Date(unixMs).getTimezoneOffset() * minuteMs;

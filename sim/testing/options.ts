@@ -1,4 +1,5 @@
 import { inspect } from 'node:util';
+import { dayMs } from '../../src/core/dates.ts';
 import { maxNodes } from '../plan/plan.ts';
 import { readScript } from './script.ts';
 import { readTaskFile, type TaskFile } from './task-file.ts';
@@ -25,7 +26,6 @@ const maxSeeds = 1_000_000;
 /** The seed's higher bits choose the world's random streams. */
 const maxSeed = 2 ** 32 - 1;
 /** Longest run. */
-export const dayMs = 86_400_000;
 
 /** @throws RangeError */
 export function millisecondsOf(duration: Duration, maxDays = 1): number {

@@ -1,5 +1,6 @@
 import { clearTimeout, setTimeout } from 'node:timers';
 import type { QuorateClient } from '../../src/client/client.ts';
+import { dayMs } from '../../src/core/dates.ts';
 import { flawOfResult } from '../../src/json-schema/schema-check.ts';
 import { namePattern } from '../../src/core/ids.ts';
 import { type ResultChecker, refusalOfMisfit } from '../../src/node/work/result-gate.ts';
@@ -15,7 +16,7 @@ import { Faults } from './faults.ts';
 import { replaceGlobals, wait } from './globals.ts';
 import type { SharedParts } from './life.ts';
 import { obstacleIn } from './obstacle.ts';
-import { dayMs, millisecondsOf, type Settings } from './options.ts';
+import { millisecondsOf, type Settings } from './options.ts';
 import { retryingNetwork } from './retrying-network.ts';
 import { Program, type ProgramParts, workerOf } from './program.ts';
 import { TaskImport } from './task-import.ts';

@@ -1,8 +1,8 @@
+import { dayMs } from '../../src/core/dates.ts';
 import { spanText } from '../../src/tasks/gates/gate.ts';
 import { isHeld, type Task } from '../../src/tasks/task.ts';
 import { startUnixMs } from '../world/machine-clock.ts';
 import type { World } from '../world/world.ts';
-import { dayMs } from './options.ts';
 import type { Story } from './story.ts';
 
 /** A single node follows its clock at once only for a month (`LogTime`). */

@@ -1,5 +1,6 @@
 // Limits of single commands. The interfaces check them, and so does the log's codec, so no larger command enters the
 // log. Lengths count UTF-16 code units.
+import { dayMs } from '../core/dates.ts';
 
 export const maxKeyLength = 1024;
 /** False for `.` and `..`: URL parsers remove these path segments, however they are escaped. */
@@ -82,7 +83,6 @@ export const maxRecipients = 1000;
 /** Limits of one request for reservations. */
 export const reservationBounds = { paths: 50, pathLength: 512, minMs: 1000, maxMs: 4 * 3_600_000 };
 export const maxAttempts = 1000;
-export const dayMs = 86_400_000;
 export const leaseMs = { min: 100, max: dayMs };
 /** So much output may wait for the next renewal at a crowded node. */
 export const shortOutputBytes = 4096;

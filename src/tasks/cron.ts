@@ -1,9 +1,8 @@
 import { Cron, CronPattern } from 'croner';
-import { dateAt } from '../core/dates.ts';
+import { dateAt, dayMs } from '../core/dates.ts';
 
 /** The longest time between dates of a pattern without years: 29 February on one day of the week. */
 const maxGapYears = 40;
-const dayMs = 86_400_000;
 
 const yearOf = (ts: number): number => dateAt(ts).getUTCFullYear();
 

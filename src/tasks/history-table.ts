@@ -1,8 +1,9 @@
 import { AgingMap } from '../core/aging-map.ts';
+import { dayMs } from '../core/dates.ts';
 import type { LogIndex, TaskId } from '../core/ids.ts';
 import type { RecordPosition, RecordStamp } from './history-records.ts';
 
-const [hourMs, dayMs] = [3_600_000, 86_400_000];
+const hourMs = 3_600_000;
 
 /** How long the history keeps a record. */
 export const historyKeepMs = { min: hourMs, usual: 30 * dayMs, max: 3653 * dayMs };

@@ -1,4 +1,5 @@
 import { readNode } from '../../daemon/node/new-cluster.ts';
+import { dayMs } from '../../src/core/dates.ts';
 import { Drafts } from '../../src/history/drafts.ts';
 import { usualHistoryLimits } from '../../src/history/limits.ts';
 import { registrationOf } from '../../sim/balance/bare-leader.ts';
@@ -6,7 +7,6 @@ import { defined } from '../../src/core/assert.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { onStoredHistory, writeDrafts } from '../../src/node/disk/founding-history.ts';
 import { foundStore } from '../../src/node/disk/new-cluster.ts';
-import { dayMs } from '../../src/state/bounds.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { submissionOf } from '../../src/state/submission.ts';

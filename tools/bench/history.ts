@@ -13,7 +13,7 @@ import { Latencies, type OwnCluster, withOwnCluster } from '../../daemon/bench/m
 import { freeRange } from '../../daemon/node/addresses.ts';
 import { initCluster } from '../../daemon/node/genesis.ts';
 import { endsAnswer, historySettingsAnswer } from '../../src/contract/history.ts';
-import { dayMs } from '../../src/state/bounds.ts';
+import { dayMs } from '../../src/core/dates.ts';
 import { benchedId, fillHistory, type HistoryShape } from './history-fill.ts';
 
 interface HistoryFlags extends HistoryShape {

@@ -1,7 +1,9 @@
+import { dayMs } from '../../src/core/dates.ts';
 import { place } from './place.ts';
 import { nodeMs } from './stream.ts';
 
-const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
+const minuteMs = 60_000;
+const hourMs = 3_600_000;
 
 /** The periods that pages offer, by their names in the address. */
 export const periods = new Map([

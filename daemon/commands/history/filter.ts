@@ -1,10 +1,9 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { endStates } from '../../../src/contract/history.ts';
+import { dayMs } from '../../../src/core/dates.ts';
 import { durationMs, keyword, someOf, somePairs } from '../../cli/arguments.ts';
 import { isBareNumber } from '../../../src/core/quantities.ts';
 import { startTime } from '../../cli/start-time.ts';
-
-const dayMs = 86_400_000;
 
 /**
  * Reads `12h`, which is so long ago, `22:00`, which is the last such time, `yesterday 18:00`, `now`, or a date. Returns

@@ -1,8 +1,8 @@
 import type { PruneOrder } from '../../contract/landing.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
+import { dayMs } from '../../core/dates.ts';
 import { cloneAmong, landingCapabilities, landingType } from '../../core/landing.ts';
 import type { NodeService } from '../../node/service.ts';
-import { dayMs } from '../../state/bounds.ts';
 import { defaultQueue } from '../../tasks/task.ts';
 import { parsePart, resultOf, type Submit } from '../route.ts';
 import { submissionFor } from '../submitting.ts';

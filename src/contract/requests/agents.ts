@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { flawOfValues } from '../../core/agent-values.ts';
+import { dayMs } from '../../core/dates.ts';
 import {
-  dayMs,
   defaultTtlMs,
   holdMs,
   maxAhead,

@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { dayMs, maxKeyLength } from '../../state/bounds.ts';
+import { dayMs } from '../../core/dates.ts';
+import { maxKeyLength } from '../../state/bounds.ts';
 import { httpUrl } from '../url.ts';
 import { certificateField } from './decisions.ts';
 import { requestParts } from './parts.ts';

@@ -4,7 +4,7 @@ import { type QuorateClient, QuorateError } from '../../client/index.ts';
 import type { Change } from '../../contract/change.ts';
 import { type Backoff, retryPauseMs } from '../../core/backoff.ts';
 import { changeVoteKind, changeVotePayload, changeVoteSubject, votedChangeOf } from '../../core/change-vote.ts';
-import { dayMs } from '../../state/bounds.ts';
+import { dayMs } from '../../core/dates.ts';
 import type { Execution } from '../execution/execution.ts';
 import { SetupError } from '../setup-error.ts';
 import { stepOf, unlessPaused } from './run-step.ts';

@@ -1,10 +1,10 @@
 import { retryPauseMs } from '../../core/backoff.ts';
+import { dayMs } from '../../core/dates.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import { isObject } from '../../core/object-of.ts';
 import type { Clock } from '../../core/clock.ts';
-import { dayMs } from '../../state/bounds.ts';
 import type { NotifierSetup } from '../../state/notifier.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import type { NodeService } from '../service.ts';

@@ -1,3 +1,4 @@
+import { dayMs } from '../../core/dates.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { roundKey, upgradedIn } from '../../core/permit.ts';
 import { majority } from '../../core/quorum.ts';
@@ -17,7 +18,6 @@ export interface AuditResult extends AuditedState {
   readonly silent: readonly NodeId[];
 }
 
-const dayMs = 24 * 3_600_000;
 /** Least time between an audit and one that a member causes, which may lie about its release. */
 const hastenedMs = 10_000;
 

@@ -1,3 +1,4 @@
+import { dayMs } from '../../core/dates.ts';
 import { limitBytes, limitCount, workbookBounds, WorkbookFlaw } from './flaws.ts';
 import { generalFormat, type NumberFormat, shownNumber } from './number-formats.ts';
 import { cellAddress, type StoredCell, type StoredRow } from './stored-rows.ts';
@@ -20,7 +21,6 @@ export interface CellNumber {
 
 /** The days from the beginning of Excel's calendar to 1904, and to 1970. */
 const [daysTo1904, daysTo1970] = [1462, 25_569];
-const dayMs = 86_400_000;
 
 /** The rows that show something. @throws WorkbookFlaw for a cell whose value the file lacks. */
 export async function* shownRows(rows: AsyncIterable<StoredRow>, workbook: Workbook): AsyncGenerator<ShownRow> {

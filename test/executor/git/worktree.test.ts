@@ -2,13 +2,13 @@ import { execFileSync, spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { dayMs } from '../../../src/core/dates.ts';
 import { openRepository } from '../../../src/executor/git/open-repository.ts';
 import type { Repository } from '../../../src/executor/git/repository.ts';
 import { sweep } from '../../../src/executor/git/sweep.ts';
 import { Worktree } from '../../../src/executor/git/worktree.ts';
 import { newMark, ProcessFamily } from '../../../src/executor/process/process-family.ts';
 import { startOf } from '../../../src/executor/process/process-list.ts';
-import { dayMs } from '../../../src/state/bounds.ts';
 import { Shop } from '../../support/executor/shop.ts';
 
 describe('agent run: a worktree @slow', () => {
