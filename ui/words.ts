@@ -1,8 +1,10 @@
+import { nounFor } from '../src/core/words.ts';
+
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
 
 export const number = (value: number): string => value.toLocaleString('en');
 
-export const counted = (count: number, one: string, many = `${one}s`): string => `${number(count)} ${count === 1 ? one : many}`;
+export const counted = (count: number, one: string, many?: string): string => `${number(count)} ${nounFor(count, one, many)}`;
 
 export const listed = (names: readonly string[]): string =>
   new Intl.ListFormat('en').format(names.length > 4 ? [...names.slice(0, 3), `${names.length - 3} more`] : names);

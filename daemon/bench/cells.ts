@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import * as z from 'zod';
 import { cellsFrom, drawnId } from '../../src/core/cell.ts';
 import { messageOf } from '../../src/core/errors.ts';
+import { counted } from '../../src/core/words.ts';
 import { createClient } from '../../src/index.ts';
 import { CliError, exitCodes, interrupted, usageError } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
@@ -65,7 +66,7 @@ export async function benchCells(options: CellsBench, report: (figure: Figure) =
     for (let round = 0; round < rounds; round++) for (const { side, rates } of sides) rates.push(await writesOf(side, seconds, interrupt));
     for (const { side, rates } of sides)
       report({
-        what: `${side.length} ${side.length === 1 ? 'cell' : 'cells'}`,
+        what: counted(side.length, 'cell'),
         value: median(rates),
         unit: 'writes/s',
         note: rates.join(', '),

@@ -4,6 +4,7 @@ import type * as z from 'zod';
 import { markFeed, wholeFeed } from '../../src/client/watch/prefix-feed.ts';
 import type { KeyUpdate } from '../../src/client/watch/prefix-view.ts';
 import { pageWith } from '../../src/contract/lenient.ts';
+import { counted } from '../../src/core/words.ts';
 import { isReachableKey, keyTtlMs } from '../../src/state/bounds.ts';
 import type { LockGrant } from '../../src/state/locking.ts';
 import { keySchema, writtenSchema } from '../cli/answers/keys.ts';
@@ -193,8 +194,6 @@ async function watchPrefix(prefix: string, session: Session): Promise<void> {
 async function watchWhole(prefix: string, session: Session): Promise<void> {
   for await (const keys of watched(session, wholeFeed(await openPrefix(session, prefix)))) {
     const items = [...keys.values()];
-    session.printer.contentEvent({ items }, () =>
-      [...items.map(lineOf), `-- ${items.length} ${items.length === 1 ? 'key' : 'keys'}`].join('\n'),
-    );
+    session.printer.contentEvent({ items }, () => [...items.map(lineOf), `-- ${counted(items.length, 'key')}`].join('\n'));
   }
 }

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import * as z from 'zod';
 import { routesAnswer, routeTestAnswer } from '../../src/contract/answers/routes.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
+import { counted } from '../../src/core/words.ts';
 import { pairs, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { readList } from '../cli/document.ts';
@@ -9,7 +10,6 @@ import { CliError } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
 import { ApiError } from '../cli/http.ts';
 import { openSession } from '../cli/session.ts';
-import { count } from './explain/explanations.ts';
 
 const ruleSchema = pickFields(routesAnswer.shape.rules.element, 'id', 'when', 'to', 'by');
 const routesSchema = pickFields(routesAnswer, 'rules', 'version').extend({ rules: z.array(ruleSchema) });
@@ -51,7 +51,7 @@ export function addRouteCommands(program: Command, context: Context): void {
         throw new CliError(error.exitCode, error.message, 'read them again with `quorate route list`');
       });
       const { rules, version } = routesSchema.parse(answer);
-      printer.value(answer, () => `${count(rules.length, 'rule')} set, version ${version}`);
+      printer.value(answer, () => `${counted(rules.length, 'rule')} set, version ${version}`);
     });
   route
     .command('test')

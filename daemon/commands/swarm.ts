@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { broadcastAnswer, swarmsAnswer } from '../../src/contract/answers/swarms.ts';
 import { itemOf, pageWith, pickFields } from '../../src/contract/lenient.ts';
+import { counted } from '../../src/core/words.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { example } from '../cli/example.ts';
@@ -10,7 +11,6 @@ import { openSession } from '../cli/session.ts';
 import { type AgentFilter, listAgents, withAgentFilter } from './agent/agent.ts';
 import { drain, withinFlag } from './agent/drain.ts';
 import { addMessageCommand } from './agent/messages.ts';
-import { count } from './explain/explanations.ts';
 
 const swarmsSchema = pageWith(pickFields(itemOf(swarmsAnswer), 'name', 'agents', 'up'));
 const deliverySchema = pickFields(broadcastAnswer, 'delivered', 'reachable');
@@ -57,7 +57,7 @@ export function addSwarmCommands(program: Command, context: Context): void {
     .option(...withinFlag)
     .addHelpText('after', example('quorate swarm drain crawlers --within 5m'))
     .action(async (name: string, { within: withinMs }: { readonly within?: number }, command: Command) => {
-      const text = (agents: readonly string[]): string => `draining ${count(agents.length, 'agent')} of the swarm ${name}`;
+      const text = (agents: readonly string[]): string => `draining ${counted(agents.length, 'agent')} of the swarm ${name}`;
       await drain({ path: `/v1/swarms/${encodeURIComponent(name)}/drain`, body: { withinMs }, text }, openSession(command, context));
     });
 }

@@ -4,6 +4,7 @@ import { open, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
 import { messageOf } from '../../src/core/errors.ts';
+import { counted } from '../../src/core/words.ts';
 import { factsOf, holdsFiles, isOfThisBoot, signalIfThere } from '../../src/executor/process/process-list.ts';
 import type { Genesis } from '../../src/index.ts';
 import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layout.ts';
@@ -277,7 +278,7 @@ export class DevCluster {
     if (of !== (wanted ?? of))
       throw new CliError(
         exitCodes.conflict,
-        `the cluster in ${this.#directory} has ${of} cell${of === 1 ? '' : 's'}, not ${wanted}`,
+        `the cluster in ${this.#directory} has ${counted(of, 'cell')}, not ${wanted}`,
         `use another --dir, or remove ${this.#directory} if its data is not needed`,
       );
     return await Promise.all(Array.from({ length: of }, (_, cell) => readGenesis(join(this.#directory, genesisFileOf(cell)))));
@@ -309,11 +310,7 @@ export class DevCluster {
     if (rttMs !== undefined && genesis.layout === undefined) throw noRegions();
     const size = genesis.members.length;
     if (nodes !== undefined && size !== nodes)
-      throw new CliError(
-        exitCodes.conflict,
-        `the cluster in ${this.#directory} has ${size} node${size === 1 ? '' : 's'}, not ${nodes}`,
-        remove,
-      );
+      throw new CliError(exitCodes.conflict, `the cluster in ${this.#directory} has ${counted(size, 'node')}, not ${nodes}`, remove);
     const [first] = genesis.members;
     const isOther = (wanted: number | undefined, address = ''): boolean => wanted !== undefined && !address.endsWith(`:${wanted}`);
     if (isOther(httpPort, first?.http) || isOther(peerPort, first?.peer)) {

@@ -1,3 +1,4 @@
+import { counted } from '../../src/core/words.ts';
 import type { Status } from '../cli/answers/status.ts';
 import { CliError, type ExitCode, exitCodes } from '../cli/errors.ts';
 import { outsideRemark } from '../cli/member-names.ts';
@@ -291,7 +292,7 @@ function toleranceCheck(views: readonly MemberView[]): Check {
   const why = namesRemark(views) === undefined ? 'with this token' : 'from here';
   const tolerate = unchecked > 0 ? `, ${unchecked} not checked ${why}, tolerate at most` : `${missing === '' ? '' : ','} tolerate`;
   const isShared = machines < voters.length;
-  const where = isShared ? ` on ${machines} machine${machines === 1 ? '' : 's'}` : '';
+  const where = isShared ? ` on ${counted(machines, 'machine')}` : '';
   const failures = `${isShared ? (machines === 1 ? 'node ' : 'machine ') : ''}failure${mayFail === 1 ? '' : 's'}`;
   const count = voters.length === 1 ? `1 voter${missing}` : `${voters.length} voters${where}${missing}${tolerate} ${mayFail} ${failures}`;
   const spread = voters.length === 2 ? 'add a third voter: two voters tolerate no failure' : 'put one voter on each of three machines';

@@ -1,3 +1,4 @@
+import { counted } from '../../src/core/words.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { RunResult, Verdict } from '../run.ts';
 import type { Mark } from '../trace.ts';
@@ -62,8 +63,6 @@ class Thinned {
     this.kept.push(mark);
   }
 }
-
-const counted = (count: number, one: string, many = `${one}s`): string => `${count} ${count === 1 ? one : many}`;
 
 /** Makes the recording of a finished run. */
 export function recordingOf(

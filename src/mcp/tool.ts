@@ -140,4 +140,3 @@ export const toolFields = {
 };
 
 /** "1 note", "2 notes". */
-export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;

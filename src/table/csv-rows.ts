@@ -1,5 +1,6 @@
 import { CsvError, type Options, parse } from 'csv-parse';
 import { parse as parseWhole } from 'csv-parse/sync';
+import { counted } from '../core/words.ts';
 import { heightOf, isFilled, type LineCells, widthOf } from './line-cells.ts';
 import { ListError, type Remark } from './list-error.ts';
 import { csvLayoutOf, csvOptions, type LayoutFlags } from './table-layout.ts';
@@ -42,8 +43,6 @@ export function csvRows(file: ListFile, flags: LayoutFlags, note: Remark, isGues
   };
   return { ...table, finish };
 }
-
-const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 const mismatchText = ({ line, cells }: LineCells, width: number): string =>
   `line ${line} has ${counted(cells.length, 'cell')}, and the header has ${counted(width, 'column')}`;

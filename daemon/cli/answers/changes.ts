@@ -2,12 +2,13 @@ import type * as z from 'zod';
 import { lenient } from '../../../src/contract/lenient.ts';
 import { changeAnswer } from '../../../src/contract/reviews.ts';
 import { type CheckedChange, checkOutcomeOf } from '../../../src/core/check-outcome.ts';
+import { counted } from '../../../src/core/words.ts';
 
 export const shownChangeSchema = lenient(changeAnswer);
 export type ShownChange = z.infer<typeof shownChangeSchema>;
 
 export const sizeText = ({ files, added, removed }: Pick<ShownChange, 'files' | 'added' | 'removed'>): string =>
-  `${files} ${files === 1 ? 'file' : 'files'}, +${added} -${removed}`;
+  `${counted(files, 'file')}, +${added} -${removed}`;
 
 export const checkText = (change: CheckedChange): string => checkOutcomeOf(change)?.replace('_', ' ') ?? 'none';
 

@@ -1,7 +1,7 @@
 import type { PayloadList } from '../../../src/client/calls/row-feed.ts';
 import { renderTemplate } from '../../../src/contract/template.ts';
+import { counted } from '../../../src/core/words.ts';
 import type { Remark } from '../../../src/table/list-error.ts';
-import { count } from '../explain/explanations.ts';
 
 /** Passes the list on, and notes the rows that put nothing into the prompt, because a model answers them anyway. */
 export function notingEmptyPrompts(list: PayloadList, prompt: string, note: Remark): PayloadList {
@@ -14,7 +14,7 @@ export function notingEmptyPrompts(list: PayloadList, prompt: string, note: Rema
       row++;
       if (wordsOf(payload) === bare && empty++ === 0) first = row;
       if (row === list.total && empty > 0)
-        note(`The prompt's cells are empty in ${count(empty, 'row')}, first in row ${first}. ${outcome}`);
+        note(`The prompt's cells are empty in ${counted(empty, 'row')}, first in row ${first}. ${outcome}`);
       yield payload;
     }
   }

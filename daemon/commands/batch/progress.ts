@@ -1,5 +1,6 @@
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
+import { counted } from '../../../src/core/words.ts';
 import { shareText } from '../../../src/table/trial.ts';
 import { spanText } from '../../../src/tasks/gates/gate.ts';
 import { type BatchAnswer, readBatch } from '../../cli/answers/batches.ts';
@@ -11,7 +12,6 @@ import { pause } from '../../cli/http.ts';
 import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';
 import { DetachedWorker } from '../../machine/workers.ts';
-import { count } from '../explain/explanations.ts';
 import { noteUnchanged } from './changes.ts';
 
 /** Time between two looks at a batch, and between two lines in a log. */
@@ -35,7 +35,7 @@ export function bar(done: number, all: number, width = 30): string {
 
 /** Returns for example `submitted 3 tasks, 197 existed`. */
 export const submittedText = (created: number, existed: number): string =>
-  `submitted ${count(created, 'task')}${existed === 0 ? '' : `, ${existed} existed`}`;
+  `submitted ${counted(created, 'task')}${existed === 0 ? '' : `, ${existed} existed`}`;
 
 const countsText = (counts: Readonly<Record<string, number>>): string =>
   Object.entries(counts)
@@ -54,14 +54,14 @@ export function summaryOf(batch: BatchAnswer): string {
 /** Returns for example `5 failed attempts, most often as in spring-4: 401 invalid key`. */
 export function failuresText({ failedAttempts, commonestError: example }: BatchAnswer): string | undefined {
   if (failedAttempts === undefined) return undefined;
-  return count(failedAttempts, 'failed attempt') + (example === undefined ? '' : `, most often as in ${example.task}: ${example.error}`);
+  return counted(failedAttempts, 'failed attempt') + (example === undefined ? '' : `, most often as in ${example.task}: ${example.error}`);
 }
 
 const needsOnlyPicks = ({ disputed = 0, counts }: BatchAnswer): boolean => disputed > 0 && disputed === counts.waiting + counts.running;
 
 function disputedText(batch: BatchAnswer): string | undefined {
   if (!needsOnlyPicks(batch)) return undefined;
-  return `The agents don't agree on ${count(batch.counts.waiting, 'row')}. The batch ends once a person has picked the answers: see \`quorate waiting\` or \`quorate ui\``;
+  return `The agents don't agree on ${counted(batch.counts.waiting, 'row')}. The batch ends once a person has picked the answers: see \`quorate waiting\` or \`quorate ui\``;
 }
 
 /** Shows how far a batch is on stderr: as one line that changes on a terminal, and otherwise as a line now and then. */
@@ -84,7 +84,7 @@ export class ProgressLine {
     const parts = [
       bar(endedIn(batch), batch.total, 20),
       countsText({ failed: failedIn(batch), cancelled, running, 'without agreement': batch.disputed ?? 0 }),
-      batch.failedAttempts === undefined ? '' : count(batch.failedAttempts, 'failed attempt'),
+      batch.failedAttempts === undefined ? '' : counted(batch.failedAttempts, 'failed attempt'),
       this.#outlook(batch, nowMs),
       pairsText(batch.usage),
     ];

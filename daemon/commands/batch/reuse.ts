@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import type { PayloadList } from '../../../src/client/calls/row-feed.ts';
 import { rowContent } from '../../../src/contract/row-content.ts';
+import { counted } from '../../../src/core/words.ts';
 import { readBatch } from '../../cli/answers/batches.ts';
 import { usageError } from '../../cli/errors.ts';
 import { HistoryPages } from '../../cli/history-pages.ts';
 import type { Session } from '../../cli/session.ts';
-import { count } from '../explain/explanations.ts';
 import { rowPages } from './results.ts';
 
 /** For each row of a list, the number of an equal row of the batch that has succeeded, or 0. */
@@ -27,9 +27,9 @@ export async function equalRows(list: PayloadList, batch: string, session: Sessi
       lost--;
     }
   const unfinished = counts.waiting + counts.running;
-  if (unfinished > 0) session.printer.note(`batch ${batch} has ${count(unfinished, 'unfinished row')}, which can't be reused`);
+  if (unfinished > 0) session.printer.note(`batch ${batch} has ${counted(unfinished, 'unfinished row')}, which can't be reused`);
   if (lost > 0)
-    session.printer.note(`The cluster no longer has ${count(lost, 'answer')} of batch ${batch}; see \`quorate history status\``);
+    session.printer.note(`The cluster no longer has ${counted(lost, 'answer')} of batch ${batch}; see \`quorate history status\``);
   for (const equal of earlier.values()) equal.reverse();
   const rows: number[] = [];
   for await (const payload of list.payloads) {

@@ -2,12 +2,12 @@ import { feedRows, type ListPart, type PayloadList, roomWaitMs } from '../../../
 import { submittedRowsAnswer } from '../../../src/contract/answers/batches.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
+import { counted } from '../../../src/core/words.ts';
 import { batchPath, readBatch } from '../../cli/answers/batches.ts';
 import { CliError, exitCodes, withStep } from '../../cli/errors.ts';
 import { pairsText } from '../../cli/facts.ts';
 import { ApiError, pause } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
-import { count } from '../explain/explanations.ts';
 import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { notingEmptyPrompts } from './empty-prompts.ts';
 import { withListFile } from './input/list-file.ts';
@@ -61,7 +61,7 @@ export async function submitBatch(order: BatchOrder, session: Session): Promise<
       return { ...fed, total: sent.total, trial: limit === undefined ? undefined : { limit, total: list.total, unpaid } };
     });
     await noteSource({ source, type: order.task.type, after: order.task.after, batch: id }, session);
-    const text = `batch ${id}: ${submittedText(total - existed, existed)}${reuse === undefined ? '' : `; ${count(reused ?? 0, 'answer')} reused from batch ${reuse}`}`;
+    const text = `batch ${id}: ${submittedText(total - existed, existed)}${reuse === undefined ? '' : `; ${counted(reused ?? 0, 'answer')} reused from batch ${reuse}`}`;
     if (wait) {
       printer.note(text);
       await awaitBatch(id, session, line, endMs, trial && ((batch) => reportTrial(batch, trial, session)));
@@ -73,7 +73,7 @@ export async function submitBatch(order: BatchOrder, session: Session): Promise<
 
 function rowBudgetText(budget: Limits, rows: number): string {
   const total = Object.fromEntries(Object.entries(budget).map(([unit, limit]) => [unit, Number((limit * rows).toFixed(6))]));
-  return `--budget ${pairsText(budget)} is for each row, so ${count(rows, 'row')} may spend ${pairsText(total)} in total. --batch-budget limits the whole batch`;
+  return `--budget ${pairsText(budget)} is for each row, so ${counted(rows, 'row')} may spend ${pairsText(total)} in total. --batch-budget limits the whole batch`;
 }
 
 function withAdvice(error: CliError, id: string): CliError {

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import type { PayloadList } from '../../../src/client/calls/row-feed.ts';
 import { taskAnswer } from '../../../src/contract/answers/tasks.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
+import { counted } from '../../../src/core/words.ts';
 import { columnsOfTable, type TableRow } from '../../../src/table/result-columns.ts';
 import { estimatedTime, estimatedUsage, hasMeasuredTime, maxTimedRows } from '../../../src/table/trial.ts';
 import { spanText } from '../../../src/tasks/gates/gate.ts';
@@ -11,7 +12,6 @@ import { CliError, exitCodes } from '../../cli/errors.ts';
 import { pairsText } from '../../cli/facts.ts';
 import { HistoryPages } from '../../cli/history-pages.ts';
 import type { Session } from '../../cli/session.ts';
-import { count } from '../explain/explanations.ts';
 import { summaryOf } from './progress.ts';
 import { printTable, rowPages } from './results.ts';
 
@@ -57,7 +57,7 @@ export async function reportTrial(batch: BatchAnswer, trial: Trial, session: Ses
   for await (const rows of pages()) timed.push(...rows.filter(hasMeasuredTime).slice(0, maxTimedRows - timed.length));
   if (trial.unpaid === 0) printer.note('All other rows can be reused, and cost nothing');
   else if (timed.length === 0)
-    printer.note(`No estimate for the ${count(trial.unpaid, 'row')} left to run, because none of these rows has run and succeeded`);
+    printer.note(`No estimate for the ${counted(trial.unpaid, 'row')} left to run, because none of these rows has run and succeeded`);
   else printer.note(`Estimate for all ${trial.total} rows: ${costText(batch, trial)}; ${await timeText(timed, trial.unpaid, session)}`);
   printer.note('To go on, run the same command without --limit; no row runs twice');
 }

@@ -1,5 +1,6 @@
 import { endedFaultsAnswer } from '../../../src/contract/answers/chaos.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
+import { counted } from '../../../src/core/words.ts';
 import { regionOf } from '../../../src/placement/layout.ts';
 import { statusSchema } from '../../cli/answers/status.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
@@ -57,7 +58,7 @@ export async function stopFaults(session: Session): Promise<void> {
   const answers = await Promise.all(faulty.map((member) => wayTo(member, session).at(member.http).request('DELETE', '/v1/chaos')));
   const ended = answers.reduce((sum: number, answer) => sum + endedSchema.parse(answer).ended, 0);
   const silent = members.filter(({ status }) => status === undefined).map(({ name }) => name);
-  session.printer.value({ ended, silent }, () => `took back ${ended} fault${ended === 1 ? '' : 's'}`);
+  session.printer.value({ ended, silent }, () => `took back ${counted(ended, 'fault')}`);
   if (silent.length > 0)
     throw new CliError(exitCodes.unavailable, `no answer from ${silent.join(', ')}`, 'a kill or pause ends with its command, or its time');
 }

@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { checkHistory, type HistoryVerdict } from '../../../sim/linearizability/values.ts';
 import { jsonIn } from '../../../src/core/parse-json.ts';
+import { counted } from '../../../src/core/words.ts';
 import { seconds } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
@@ -54,7 +55,7 @@ export function addCheckCommand(program: Command, context: Context): void {
 
 function verdictText(found: HistoryVerdict<Lined>, history: readonly Lined[], { colors }: Printer): string {
   const keys = new Set(history.map(({ key }) => key)).size;
-  if (found.verdict === 'linearizable') return `linearizable: ${history.length} operations on ${keys} ${keys === 1 ? 'key' : 'keys'}`;
+  if (found.verdict === 'linearizable') return `linearizable: ${history.length} operations on ${counted(keys, 'key')}`;
   if (found.verdict === 'unknown')
     return `unknown: no violation was found, but ${found.keys.length} of ${keys} keys are undecided: ${found.keys.slice(0, shown).map(keyText).join(', ')}`;
   const { key, order, value, misfit } = found;

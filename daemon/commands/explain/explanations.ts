@@ -1,6 +1,7 @@
 import { agreedText } from '../../../src/contract/agreement.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { outlastsTtl, patientLeaseMs } from '../../../src/core/patient-lease.ts';
+import { counted } from '../../../src/core/words.ts';
 import type { AgentAnswer, GroupAnswer } from '../../cli/answers/agents.ts';
 import type { Status } from '../../cli/answers/status.ts';
 import type { TaskAnswer } from '../../cli/answers/tasks.ts';
@@ -24,7 +25,6 @@ export const ms = (time: number): string =>
   time < 10_000 ? `${Math.round(time)} ms` : time < 600_000 ? `${(time / 1000).toFixed(1)} s` : `${Math.round(time / 60_000)} min`;
 
 /** Returns for example `3 agents` or `1 agent`. */
-export const count = (n: number, what: string): string => `${n} ${what}${n === 1 ? '' : 's'}`;
 
 export const listed = (names: readonly string[]): string => (names.length === 0 ? 'no one' : names.join(', '));
 
@@ -51,7 +51,7 @@ export function explainAgent(agent: AgentAnswer, held: readonly TaskAnswer[], gr
       ...breakerOf(agent),
       ...(group === undefined ? [] : [seatOf(agent, group)]),
       `registered at ${node ?? 'no node'}, generation ${agent.generation}, for ${capabilities.join(', ') || 'tasks that require nothing'}`,
-      held.length === 0 ? 'it holds no task' : `it holds ${count(held.length, 'task')}:`,
+      held.length === 0 ? 'it holds no task' : `it holds ${counted(held.length, 'task')}:`,
       ...held.map((task) => `  ${task.id}, ${task.state}, attempt ${task.attempt}, fence ${task.fence ?? '-'}`),
       ...learnedOf(agent),
     ],
@@ -76,7 +76,7 @@ function breakerOf({ breaker }: AgentAnswer): string[] {
     'half-open': 'it gets one task as a trial, and a success closes the breaker',
     ignored: "most agents for such tasks have an open one, so the fault is taken to be the tasks'",
   };
-  const state = `its breaker is ${breaker.state}, after ${count(breaker.failures, 'failure')} in a row`;
+  const state = `its breaker is ${breaker.state}, after ${counted(breaker.failures, 'failure')} in a row`;
   return [[state, meanings[breaker.state]].filter(Boolean).join(': ')];
 }
 
@@ -88,7 +88,9 @@ function seatOf({ id, role }: AgentAnswer, { name, holder, fence }: GroupAnswer)
 
 const learnedOf = ({ learned = [] }: AgentAnswer): string[] => [
   ...(learned.length === 0 ? [] : ['learned cost of its attempts, where 1 is the mean of all agents and less is better:']),
-  ...learned.map(({ type, factor, attempts }) => `  ${type}: ${factor.toFixed(2)}, from ${count(Math.round(attempts), 'recent attempt')}`),
+  ...learned.map(
+    ({ type, factor, attempts }) => `  ${type}: ${factor.toFixed(2)}, from ${counted(Math.round(attempts), 'recent attempt')}`,
+  ),
 ];
 
 function accusation({ status, evidence, holdMs }: AgentAnswer): string {
@@ -192,7 +194,7 @@ const maxBehind = 1000;
 
 function placeInLine({ behind = 0 }: TaskAnswer): string[] {
   if (behind === 0) return [];
-  return [`it is behind ${behind < maxBehind ? '' : 'at least '}${count(behind, 'task')} of its kind`];
+  return [`it is behind ${behind < maxBehind ? '' : 'at least '}${counted(behind, 'task')} of its kind`];
 }
 
 const successorsOf = ({ id, blocks }: TaskAnswer): string[] =>
@@ -311,7 +313,7 @@ function offers(agents: readonly AgentAnswer[], swarm: unknown): string[] {
 
 /** Returns for example `builder-1 (4 of 4 tasks)`. */
 const nameWithLoad = ({ id, status, load, concurrency }: AgentAnswer): string =>
-  status === 'busy' && typeof load === 'number' && concurrency !== undefined ? `${id} (${load} of ${count(concurrency, 'task')})` : id;
+  status === 'busy' && typeof load === 'number' && concurrency !== undefined ? `${id} (${load} of ${counted(concurrency, 'task')})` : id;
 
 export const few = (names: readonly string[]): string =>
   names.length === 0 ? 'none' : `${names.slice(0, 8).join(', ')}${names.length <= 8 ? '' : ` and ${names.length - 8} more`}`;
@@ -345,7 +347,7 @@ export function explainLeader(
   const heardBy = (node: string): string => {
     if (rows.find((row) => row.node === node)?.fresh !== true) return `it is not known here which voters ${node} hears now`;
     const heard = hearing(node);
-    return `${node} hears ${heard.length} of ${count(voters.length, 'voter')} (${listed(heard)}); a majority is ${majority}`;
+    return `${node} hears ${heard.length} of ${counted(voters.length, 'voter')} (${listed(heard)}); a majority is ${majority}`;
   };
   const lead = members.find(({ nodeId }) => nodeId === leader?.nodeId)?.name;
   if (lead === undefined) {
@@ -462,7 +464,7 @@ function lastSplit(past: readonly SplitAnswer[]): string[] {
   const { id, class: kind, startMs, endMs, report } = last;
   const lasted = endMs === null ? 'is not over' : `lasted ${ms(endMs - startMs)}`;
   const healed = report === null ? '' : `, healed in ${ms(report.durationMs)}`;
-  return [`${count(past.length, 'split')} on record; the last, ${id} (${kind}), ${lasted}${healed}`];
+  return [`${counted(past.length, 'split')} on record; the last, ${id} (${kind}), ${lasted}${healed}`];
 }
 
 /** Explains a past split: its sides, the first lost links, and its healing. */

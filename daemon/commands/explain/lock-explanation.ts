@@ -1,7 +1,8 @@
+import { counted } from '../../../src/core/words.ts';
 import { lockBounds } from '../../../src/state/bounds.ts';
 import type { LockAnswer } from '../../cli/answers/locks.ts';
 import { visible } from '../../cli/output.ts';
-import { count, type Explanation, ms } from './explanations.ts';
+import { type Explanation, ms } from './explanations.ts';
 
 type Client = LockAnswer['waiters'][number];
 
@@ -11,7 +12,7 @@ export function explainLock({ name, slots = 1, holders, waiters }: LockAnswer, n
   const ageOf = ({ since }: Client): string => ms(Math.max(0, nowMs - Date.parse(since)));
   const use = slots === 1 ? 'is held' : `has ${holders.length} of its ${slots} slots held`;
   return {
-    verdict: `lock ${name} ${use}, with ${count(waiters.length, 'waiter')}`,
+    verdict: `lock ${name} ${use}, with ${counted(waiters.length, 'waiter')}`,
     reasons: [
       ...holders.flatMap((holder) => [
         holder.ended === undefined

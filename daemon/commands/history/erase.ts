@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { type HistoryFilter, historyQueryOf } from '../../../src/client/calls/history.ts';
 import { endAnswer } from '../../../src/contract/history.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
+import { counted } from '../../../src/core/words.ts';
 import { maxErasedAtOnce } from '../../../src/tasks/history-table.ts';
 import { defaultLimits } from '../../../src/tasks/limits.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';
@@ -11,7 +12,7 @@ import { example } from '../../cli/example.ts';
 import { HistoryPages } from '../../cli/history-pages.ts';
 import { ApiError } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
-import { count, few } from '../explain/explanations.ts';
+import { few } from '../explain/explanations.ts';
 import { withFilter } from './filter.ts';
 
 const idSchema = pickFields(endAnswer, 'id');
@@ -27,11 +28,11 @@ export function addErase(history: Command, context: Context): void {
       const session = openSession(command, context);
       const pages = new HistoryPages(session);
       const ids = named.length > 0 ? [...new Set(named)] : await idsOf(filter, pages);
-      if (named.length === 0 && yes !== true) throw usageError(`this would erase ${count(ids.length, 'task')}: ${few(ids)}`, 'add --yes');
+      if (named.length === 0 && yes !== true) throw usageError(`this would erase ${counted(ids.length, 'task')}: ${few(ids)}`, 'add --yes');
       const unknown = await unknownAmong(named, session);
       await eraseAll(ids, session);
       const erased = ids.length - unknown.length;
-      session.printer.value({ erased }, () => `erased all records of ${count(erased, 'id')}`);
+      session.printer.value({ erased }, () => `erased all records of ${counted(erased, 'id')}`);
       pages.failOnGaps();
       if (unknown.length > 0)
         throw new CliError(exitCodes.notFound, `nothing was found of ${few(unknown)}`, 'an erasure needs the whole id');

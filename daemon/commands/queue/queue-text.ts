@@ -1,11 +1,11 @@
 import * as z from 'zod';
 import { queueAnswer, queueDeletionAnswer } from '../../../src/contract/answers/queues.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
+import { counted } from '../../../src/core/words.ts';
 import { allDeadTasks } from '../../../src/tasks/limits.ts';
 import { closedGateSchema } from '../../cli/answers/tasks.ts';
 import { durationText } from '../../cli/arguments.ts';
 import { type Fact, factLines, gateLines, pairsText } from '../../cli/facts.ts';
-import { count } from '../explain/explanations.ts';
 
 const [text, number] = [z.string(), z.number()];
 
@@ -97,11 +97,11 @@ export function queueText(queue: Queue): string {
     ['swarm', queue.swarm],
     [
       'defaults',
-      `priority ${task.priority}, ${count(task.maxAttempts, 'attempt')}, lease ${durationText(task.leaseMs)}, backoff ${backoff}${timeout}`,
+      `priority ${task.priority}, ${counted(task.maxAttempts, 'attempt')}, lease ${durationText(task.leaseMs)}, backoff ${backoff}${timeout}`,
     ],
     [
       'breaker',
-      `${count(breaker.failures, 'failure')}, open ${durationText(breaker.openMs)}, a trial each ${durationText(breaker.trialMs)}`,
+      `${counted(breaker.failures, 'failure')}, open ${durationText(breaker.openMs)}, a trial each ${durationText(breaker.trialMs)}`,
     ],
     ['history', queue.history],
     ['aging', agingMs === undefined ? undefined : agingMs === 0 ? 'never' : durationText(agingMs)],
@@ -117,7 +117,7 @@ export function deletionText(name: string, answer: unknown): string {
   if (dead === undefined) return `queue ${name} deleted`;
   const more = dead.count > dead.newest.length ? ` and ${dead.count - dead.newest.length} more` : '';
   return [
-    `queue ${name} deleted; it leaves ${count(dead.count, 'dead task')}: ${dead.newest.join(', ')}${more}`,
+    `queue ${name} deleted; it leaves ${counted(dead.count, 'dead task')}: ${dead.newest.join(', ')}${more}`,
     `to retry dead tasks, create their queue again: quorate queue set ${name}`,
   ].join('\n');
 }

@@ -1,6 +1,7 @@
 import { neverMet, pairs } from '../../../sim/drill/mix/features.ts';
 import type { RunResult } from '../../../sim/run.ts';
 import { type Evaluations, sumEvaluations } from '../../../sim/violation.ts';
+import { counted } from '../../../src/core/words.ts';
 
 /** Lines of a summary: how often each invariant was evaluated, and which never were. */
 export function evaluationLines(totals: Evaluations): string[] {
@@ -49,6 +50,6 @@ export function heldLines(results: readonly RunResult[]): string[] {
     const [slowest] = own;
     const runs = new Set(own.map(({ seed }) => seed)).size;
     const detail = slowest?.happened === undefined ? '' : `; the latest: ${slowest.happened} (seed ${slowest.seed})`;
-    return `${line}: held in ${runs} ${runs === 1 ? 'run' : 'runs'}${detail}`;
+    return `${line}: held in ${counted(runs, 'run')}${detail}`;
   });
 }

@@ -1,5 +1,6 @@
 import type { RunResult } from '../../../sim/run.ts';
 import type { Episode } from '../../../sim/story/story.ts';
+import { counted } from '../../../src/core/words.ts';
 import { timeText } from './story-lines.ts';
 
 /** Lines of a scenario that get a table of their own. More would not fit one screen. */
@@ -40,7 +41,7 @@ function table(title: string, episodes: readonly Seeded[]): string[] {
   const unhealed = episodes.filter(({ isOver }) => !isOver).length;
   const row = ([name = '', ...cells]: readonly string[]): string => `  ${name.padEnd(19)}${cells.map((cell) => cell.padStart(9)).join('')}`;
   return [
-    `${title}: ${episodes.length} ${episodes.length === 1 ? 'time' : 'times'}${unhealed === 0 ? '' : `, ${unhealed} not healed before the scenario ended`}`,
+    `${title}: ${counted(episodes.length, 'time')}${unhealed === 0 ? '' : `, ${unhealed} not healed before the scenario ended`}`,
     `  ${'class'.padEnd(19)}${tally(episodes.map(({ detected }) => detected?.class ?? 'not detected'))}`,
     `  ${'leader'.padEnd(19)}${tally(episodes.map(({ leadersAfter }) => (leadersAfter.length === 0 ? 'no election' : 'newly elected')))}`,
     `  ${'served by'.padEnd(19)}${tally(episodes.map(servedBy))}`,

@@ -5,6 +5,7 @@ import { stepsAnswer } from '../../../src/contract/answers/steps.ts';
 import { lenient, pageWith } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { baseStep } from '../../../src/core/source.ts';
+import { counted } from '../../../src/core/words.ts';
 import type { FailedState, TaskState } from '../../../src/tasks/task.ts';
 import { batchPath, batchSchema, readBatch } from '../../cli/answers/batches.ts';
 import { type TaskAnswer, taskPath, taskSchema } from '../../cli/answers/tasks.ts';
@@ -13,7 +14,6 @@ import { CliError, exitCodes, usageError, withStep } from '../../cli/errors.ts';
 import { ApiError, everyItem } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { retryHeaders, sourceText } from '../../cli/source.ts';
-import { count } from '../explain/explanations.ts';
 
 // Retries or cancels many tasks. One that is rejected doesn't hold up the others.
 
@@ -82,11 +82,11 @@ export async function retryMany(selection: Selection, states: readonly FailedSta
   if (counts === undefined) return;
   const left = states.reduce((sum, state) => sum + counts[state], -retried);
   if (counts.cancelled > 0 && !states.includes('cancelled'))
-    printer.note(`--state cancelled requeues its ${count(counts.cancelled, 'cancelled task')}`);
+    printer.note(`--state cancelled requeues its ${counted(counts.cancelled, 'cancelled task')}`);
   if (left > 0)
     throw new CliError(
       exitCodes.error,
-      `${count(left, 'more row')} had failed, and may be missing from the history`,
+      `${counted(left, 'more row')} had failed, and may be missing from the history`,
       'see `quorate task results`',
     );
 }
@@ -125,7 +125,7 @@ async function changeMany(change: Change, selection: Selection, session: Session
   const effect = moved === undefined ? stepText(from, stepCounts) : `; failed and waiting rows now begin in ${sourceText(moved)}`;
   session.printer.value(
     { [field]: changed, refused, withStep: stepCounts },
-    () => `${done} ${count(changed, `${change.kind} task`)}${effect}`,
+    () => `${done} ${counted(changed, `${change.kind} task`)}${effect}`,
   );
   if (retried?.paused === true) session.printer.note(`The batch is paused. Next: quorate batch resume ${taskArgument(retried.id)}`);
   if (example === undefined) return changed;
@@ -138,8 +138,8 @@ function stepText(step: string | undefined, counts: Tally['withStep']): string {
   if (counts === undefined) return '';
   const { failed, waiting, running } = counts;
   if (failed + waiting + running === 0) return `; no row had saved a step ${step}`;
-  const kept = running === 0 ? '' : `; ${count(running, 'running task')} kept it`;
-  return `; ${failed} of them and ${count(waiting, 'waiting task')} forgot the step ${step}${kept}`;
+  const kept = running === 0 ? '' : `; ${counted(running, 'running task')} kept it`;
+  return `; ${failed} of them and ${counted(waiting, 'waiting task')} forgot the step ${step}${kept}`;
 }
 
 function countRefusal(tally: Tally, id: string | undefined, error: ApiError): void {

@@ -1,9 +1,9 @@
 import * as z from 'zod';
+import { counted } from '../../../src/core/words.ts';
 import { adviceOf, CliError, exitCodes } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
 import type { Item } from '../../cli/json-items.ts';
 import type { Session } from '../../cli/session.ts';
-import { count } from '../explain/explanations.ts';
 import { idOfPlace, type Line, lineOf, partsOf, withLines } from './task-file.ts';
 
 // A task without an id gets one from its place in the file. If such a task moves, it would be submitted again. So a
@@ -75,7 +75,7 @@ export async function checkUnchanged(items: Iterable<Item>, prefix: string, sess
   for (const difference of differences.slice(0, maxNamed)) session.printer.note(difference);
   throw new CliError(
     exitCodes.conflict,
-    `the file conflicts with ${count(differences.length, 'earlier task')}; no task was submitted`,
+    `the file conflicts with ${counted(differences.length, 'earlier task')}; no task was submitted`,
     'keep each submitted task as it was and in its place, and add new ones at the end; or give the new and changed tasks other ids',
   );
 }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { purgedAnswer } from '../../../src/contract/answers/tasks.ts';
 import { pageWith, pickFields } from '../../../src/contract/lenient.ts';
+import { counted } from '../../../src/core/words.ts';
 import { taskSchema } from '../../cli/answers/tasks.ts';
 import { type PageFlags, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
@@ -9,7 +10,6 @@ import { example } from '../../cli/example.ts';
 import { shortError } from '../../cli/facts.ts';
 import { openSession } from '../../cli/session.ts';
 import { onTask, withTask } from '../../cli/short-ids.ts';
-import { count } from '../explain/explanations.ts';
 import { checkQueue, retryMany } from './change-many.ts';
 import { retryTask, showTask } from './task.ts';
 
@@ -67,7 +67,7 @@ export function addDlqCommands(program: Command, context: Context): void {
       });
       const { purged } = pickFields(purgedAnswer, 'purged').parse(answer);
       if (purged === 0) await checkQueue(filter, http);
-      printer.value(answer, () => `deleted ${count(purged, 'dead task')}`);
+      printer.value(answer, () => `deleted ${counted(purged, 'dead task')}`);
       if (purged > 0) printer.note('The history still has them; `quorate history erase` removes them for good');
       else printer.note('No dead task matches, or other tasks wait for those that do; see `quorate dlq list`');
     });

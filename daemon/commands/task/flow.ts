@@ -5,6 +5,7 @@ import { refusalAnswer, taskChangeAnswer } from '../../../src/contract/answers/t
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { failure, failureCode, isDefinite } from '../../../src/core/errors.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
+import { counted } from '../../../src/core/words.ts';
 import type { Context } from '../../cli/context.ts';
 import { readList } from '../../cli/document.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, usageError, withStep } from '../../cli/errors.ts';
@@ -14,7 +15,6 @@ import type { Item } from '../../cli/json-items.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
 import { submittedText } from '../batch/progress.ts';
-import { count } from '../explain/explanations.ts';
 import { checkUnchanged } from './changed-file.ts';
 import { againWith, refusalText } from './submit-many.ts';
 import { type FileTask, lineOf, taskList, taskOf, withLines } from './task-file.ts';
@@ -114,7 +114,7 @@ async function submitFlow(written: readonly Item[], prefix: string, session: Ses
     const mayBeTaken = perhapsTaken.some((item) => item.id.startsWith(`${prefix}-`));
     const next = mayBeTaken ? `${advice === undefined ? '' : `${advice}; `}${againByPlace(prefix)}` : advice;
     const fate = perhapsTaken.length > states.length ? 'rejected or unconfirmed' : 'rejected';
-    throw new CliError(exitCodeOf(code), `${items.length - states.length} of ${count(items.length, 'task')} ${fate}: ${detail}`, next);
+    throw new CliError(exitCodeOf(code), `${items.length - states.length} of ${counted(items.length, 'task')} ${fate}: ${detail}`, next);
   }
   if (printer.format === 'table') printer.note(`Next: quorate task tree ${taskArgument(tasks.at(-1)?.id ?? '')}`);
 }

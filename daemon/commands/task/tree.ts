@@ -2,9 +2,10 @@ import * as z from 'zod';
 import { treeAnswer } from '../../../src/contract/answers/trees.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
+import { counted } from '../../../src/core/words.ts';
 import { tallyText } from '../../cli/facts.ts';
 import { visible } from '../../cli/output.ts';
-import { count, few } from '../explain/explanations.ts';
+import { few } from '../explain/explanations.ts';
 
 const nodeSchema = pickFields(treeAnswer.shape.task, 'id', 'type', 'state', 'agent', 'title', 'via').loose();
 type Node = z.infer<typeof nodeSchema>;
@@ -31,7 +32,7 @@ export function treeText({ task, after, blocks, edges, isCut }: z.infer<typeof t
   const side = (heading: string, nodes: readonly Node[], outward: readonly Edge[]): string[] =>
     nodes.length === 0
       ? []
-      : ['', `${heading} ${count(nodes.length, 'task')}: ${statesOf(nodes)}`, ...branches(task, nodes, outward, limit)];
+      : ['', `${heading} ${counted(nodes.length, 'task')}: ${statesOf(nodes)}`, ...branches(task, nodes, outward, limit)];
   const failed = [task, ...after].filter(({ state }) => failedStates.has(state));
   const front = after.filter(({ state }) => state !== 'succeeded' && state !== 'blocked' && !failedStates.has(state));
   return [

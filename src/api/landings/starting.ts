@@ -12,6 +12,7 @@ import { taskId } from '../../core/ids.ts';
 import { landingCapabilities, landingLimits, landingType } from '../../core/landing.ts';
 import { repositoryAmong, repositoryCapability } from '../../core/source.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
+import { counted } from '../../core/words.ts';
 import type { NodeService } from '../../node/service.ts';
 import { ownNeedsOf } from '../../tasks/passing.ts';
 import { idOfRow } from '../../tasks/rows.ts';
@@ -134,7 +135,7 @@ async function submitLanding(node: NodeService, order: LandingOrder, chosen: rea
     throw new QuorateError(
       failure('wrong_state', 'no worker can open these pull requests; start one with --push origin --forge github, or --forge gitea'),
     );
-  const title = `Land ${payload.changes.length} change${payload.changes.length === 1 ? '' : 's'} onto ${order.onto}`.slice(0, 100);
+  const title = `Land ${counted(payload.changes.length, 'change')} onto ${order.onto}`.slice(0, 100);
   const id = newLandingId(node, 'land');
   const body = { id, type: landingType, payload, title, key, queue, swarm, priority, requires, maxAttempts };
   resultOf(await context.submit(submissionFor(node, parsePart(taskBody, body, 'the landing'), undefined)));

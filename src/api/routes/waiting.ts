@@ -3,6 +3,7 @@ import { readQuery } from '../../contract/requests/general.ts';
 import { type OpenChange, openChangesAnswer } from '../../contract/reviews.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { taskArgument } from '../../core/ids.ts';
+import { counted } from '../../core/words.ts';
 import type { NodeService } from '../../node/service.ts';
 import { stalledTasksOf } from '../../node/work/stalled-tasks.ts';
 import { waitingIn, type WaitingItem } from '../../node/work/waiting.ts';
@@ -57,7 +58,7 @@ export function waitingRoutes(node: NodeService): Route[] {
 function reviewOf({ id, stage, queue, title, prompt, resolution, ...whole }: OpenChange): WaitingItem[] {
   if (stage !== 'unreviewed') return [];
   const { files, added, removed } = resolution ?? whole;
-  const size = `${files} ${files === 1 ? 'file' : 'files'}, +${added} -${removed}`;
+  const size = `${counted(files, 'file')}, +${added} -${removed}`;
   const detail = `${resolution === undefined ? 'its change' : `the resolution of ${resolution.of}`} waits for a review (${size})`;
   const [next, or] = [`quorate task diff ${taskArgument(id)}`, `quorate task review ${taskArgument(id)} --approve`];
   return [{ gate: 'review', task: id, queue, title, prompt, detail, next, or }];

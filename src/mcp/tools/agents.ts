@@ -7,9 +7,10 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { isName, namePattern } from '../../core/ids.ts';
 import { instructionCapabilities } from '../../core/instructions.ts';
 import { stepsCapability } from '../../core/steps.ts';
+import { counted } from '../../core/words.ts';
 import { type Asker, hasCode, unless } from '../cluster.ts';
 import { agentPath, heldView, holdingsOf, type Me, workPath } from '../standing.ts';
-import { counted, maxToolIds, type McpRegistration, mcpTool, type ToolCall, toolFields } from '../tool.ts';
+import { maxToolIds, type McpRegistration, mcpTool, type ToolCall, toolFields } from '../tool.ts';
 import { noteAt } from './notes.ts';
 import { savedWorkOf } from './steps.ts';
 

@@ -2,8 +2,9 @@ import * as z from 'zod';
 import { keyAnswer, writtenKeyAnswer } from '../../contract/answers/keys.ts';
 import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { QuorateError } from '../../core/errors.ts';
+import { counted } from '../../core/words.ts';
 import { type Asker, hasCode, segment, unless } from '../cluster.ts';
-import { counted, mcpTool, toolFields } from '../tool.ts';
+import { mcpTool, toolFields } from '../tool.ts';
 
 const key = z.string().min(1).max(1024);
 const noteSchema = pickFields(keyAnswer, 'key', 'value', 'version').transform(({ value, ...note }) => ({ ...note, text: value }));

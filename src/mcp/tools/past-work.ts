@@ -4,8 +4,9 @@ import { statsAnswer } from '../../contract/history-stats.ts';
 import { endAnswer, endsAnswer, erasedAnswer } from '../../contract/history.ts';
 import { lenient, pickFields } from '../../contract/lenient.ts';
 import { summedStats } from '../../contract/stats-sums.ts';
+import { counted } from '../../core/words.ts';
 import { type Asker, type McpRequest, segment } from '../cluster.ts';
-import { counted, mcpTool, type ToolOutcome, toolFields } from '../tool.ts';
+import { mcpTool, type ToolOutcome, toolFields } from '../tool.ts';
 
 // The listings of the tool `work` that rest on the history, and erasure.
 

@@ -4,9 +4,10 @@ import { reservationAnswer, reservedAnswer } from '../../contract/answers/reserv
 import { taskChangeAnswer } from '../../contract/answers/tasks.ts';
 import { pickFields } from '../../contract/lenient.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { counted } from '../../core/words.ts';
 import { segment, unless } from '../cluster.ts';
 import { agentPath, workPath } from '../standing.ts';
-import { counted, mcpTool, toolFields } from '../tool.ts';
+import { mcpTool, toolFields } from '../tool.ts';
 
 const { id } = toolFields;
 const sentSchema = pickFields(sentAnswer, 'number', 'recipients', 'full');

@@ -1,8 +1,9 @@
 import * as z from 'zod';
+import { counted } from '../../core/words.ts';
 import { hasCode, rest } from '../cluster.ts';
 import { unreadOf } from '../inbox.ts';
 import { holdingsOf } from '../standing.ts';
-import { counted, type ToolCall, toolFields, waitingTool } from '../tool.ts';
+import { type ToolCall, toolFields, waitingTool } from '../tool.ts';
 import { hasEnded, recordOfWork } from './work.ts';
 
 const reasons = z

@@ -4,9 +4,10 @@ import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { rerunOf } from '../../contract/rerun.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
+import { counted } from '../../core/words.ts';
 import { type Asker, hasCode } from '../cluster.ts';
 import { type AgentStanding, workPath } from '../standing.ts';
-import { counted, mcpTool, type ToolCall, toolFields } from '../tool.ts';
+import { mcpTool, type ToolCall, toolFields } from '../tool.ts';
 import { batchWork, endedWork, workStats } from './past-work.ts';
 
 const { id, ids, limit, part } = toolFields;

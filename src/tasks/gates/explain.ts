@@ -2,6 +2,7 @@ import { dateAt } from '../../core/dates.ts';
 import { type AgentId, agentId, taskArgument } from '../../core/ids.ts';
 import { repositoryAmong, repositoryCapability } from '../../core/source.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
+import { counted } from '../../core/words.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { distrusts } from '../avoidance.ts';
 import { maxHeldNames } from '../limits.ts';
@@ -77,7 +78,7 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
     return [{ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${taskArgument(task.id)} TEXT` }];
   if (able === 0) return [{ gate: 'agent', detail: lackText(tables, task), next: 'quorate agent run --help' }];
   const parts = [...counts].slice(0, 8).map(([why, count]) => `${count} ${why}`);
-  return [{ gate: 'agent', detail: `${able} ${able === 1 ? 'agent' : 'agents'} can do it: ${parts.join(', ')}` }];
+  return [{ gate: 'agent', detail: `${counted(able, 'agent')} can do it: ${parts.join(', ')}` }];
 }
 
 /** The repository whose stopped workers an unbound change waits for. A busy agent may have named the task's type. */

@@ -1,6 +1,6 @@
+import { counted } from '../../../../src/core/words.ts';
 import { headLength, type ListFile } from '../../../../src/table/text-file.ts';
 import { usageError } from '../../../cli/errors.ts';
-import { count } from '../../explain/explanations.ts';
 import { type ListEntry, readMarkdownList } from './markdown-list.ts';
 
 /** With more lines of plain text for each item, a file may be a list of lines of which some begin with a dash. */
@@ -16,7 +16,7 @@ export function isMarkdownList({ name, head }: ListFile): boolean {
   if ((isNamed && hasMarkup) || plainLines <= maxPlainLines * (entries.length - 1)) return true;
   if (!isNamed && entries.length === 1 && !/^\s*[-*+] \[[ xX]\]/m.test(head)) return false;
   throw usageError(
-    `${name} is ambiguous: it has ${count(entries.length, 'list item')}, and ${count(plainLines, 'line')} of plain text`,
+    `${name} is ambiguous: it has ${counted(entries.length, 'list item')}, and ${counted(plainLines, 'line')} of plain text`,
     'give --format markdown for a row for each item, or --format text for a row in each line',
   );
 }
@@ -33,7 +33,7 @@ export function openItemsOf({ name, head }: ListFile, note: (text: string) => vo
       'indent it for that item, or move it above the items for all of them',
     );
   const open = entries.filter(({ isDone }) => !isDone);
-  const done = open.length === entries.length ? '' : `, without ${count(entries.length - open.length, 'ticked item')}`;
-  note(`${name} is read as a Markdown list: ${count(open.length, 'row')}${done}`);
+  const done = open.length === entries.length ? '' : `, without ${counted(entries.length - open.length, 'ticked item')}`;
+  note(`${name} is read as a Markdown list: ${counted(open.length, 'row')}${done}`);
   return open;
 }
