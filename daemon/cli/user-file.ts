@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import { existsSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { getHeapStatistics } from 'node:v8';
+import { atMost } from '../../src/client/at-most.ts';
 import { boundedLines } from '../../src/client/bounded-lines.ts';
 import { maxSettingsBytes, settingsBytes } from '../../src/client/contexts/settings-file.ts';
 import { messageOf } from '../../src/core/errors.ts';
@@ -34,14 +35,7 @@ export const tooLarge = (name: string, maxBytes: number): CliError =>
 
 /** Joins the pieces of a stream. @throws CliError as soon as they pass the limit. */
 export async function bytesWithin(pieces: AsyncIterable<Uint8Array>, name: string, maxBytes: number): Promise<Buffer> {
-  const all: Uint8Array[] = [];
-  let length = 0;
-  for await (const piece of pieces) {
-    length += piece.length;
-    if (length > maxBytes) throw tooLarge(name, maxBytes);
-    all.push(piece);
-  }
-  return Buffer.concat(all);
+  return Buffer.concat(await Array.fromAsync(atMost(pieces, maxBytes, () => tooLarge(name, maxBytes))));
 }
 
 async function bytesAt(path: string, maxBytes: number): Promise<Buffer> {

@@ -1,3 +1,4 @@
+import { atMost } from '../../client/at-most.ts';
 import { Lane } from '../../client/lane.ts';
 import { HttpError } from '../../client/link/http-error.ts';
 import { Http } from '../../client/link/http.ts';
@@ -194,9 +195,8 @@ const bounded = (answer: HttpAnswer): HttpAnswer => {
 async function chunksOf(body: AsyncIterable<Uint8Array>, onLength?: (bytes: number) => void): Promise<Uint8Array[]> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of body) {
+  for await (const chunk of atMost(body, maxAnswerBytes, () => new Error(`the answer is longer than ${maxAnswerBytes} bytes`))) {
     bytes += chunk.length;
-    if (bytes > maxAnswerBytes) throw new Error(`the answer is longer than ${maxAnswerBytes} bytes`);
     onLength?.(bytes);
     chunks.push(chunk);
   }

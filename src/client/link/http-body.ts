@@ -1,6 +1,8 @@
 import { concatBytes } from '../../core/bytes.ts';
 import { failure } from '../../core/errors.ts';
+import { jsonIn } from '../../core/parse-json.ts';
 import { fileBounds } from '../../state/bounds.ts';
+import { atMost } from '../at-most.ts';
 import { HttpError } from './http-error.ts';
 
 export interface ServerEvent {
@@ -9,24 +11,13 @@ export interface ServerEvent {
   readonly data: unknown;
 }
 
-/** Undefined if the text is not JSON. */
-export function jsonOrNone(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 /** The bytes of an attached file. @throws HttpError if there are more than a file may have. */
 export async function fileIn(body: AsyncIterable<Uint8Array> | null): Promise<Uint8Array> {
+  if (body === null) return new Uint8Array();
+  const tooLong = (): Error => new HttpError(failure('internal', 'the node sent a file that is too long'), 200);
   const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of body ?? []) {
-    bytes += chunk.length;
-    if (bytes > fileBounds.bytes) throw new HttpError(failure('internal', 'the node sent a file that is too long'), 200);
-    chunks.push(chunk);
-  }
+  // Not `Array.fromAsync`, whose promises the simulator's page can't step.
+  for await (const chunk of atMost(body, fileBounds.bytes, tooLong)) chunks.push(chunk);
   return concatBytes(chunks);
 }
 
@@ -47,7 +38,7 @@ export async function* parseEvents(body: AsyncIterable<Uint8Array>): AsyncGenera
       text = text.slice(at + 2);
       const [id, data] = [fields.get('id'), fields.get('data')];
       if (id === undefined && data === undefined) continue;
-      yield { id: id ?? '', event: fields.get('event') ?? 'message', data: data === undefined ? undefined : jsonOrNone(data) };
+      yield { id: id ?? '', event: fields.get('event') ?? 'message', data: data === undefined ? undefined : jsonIn(data) };
     }
     if (text.length > maxEventText) throw new HttpError(failure('internal', 'the node sent an event that is too long'), 200);
   }

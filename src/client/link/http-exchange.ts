@@ -1,10 +1,11 @@
+import { jsonIn } from '../../core/parse-json.ts';
 import { clusterHeader } from '../../core/proofs.ts';
 import { bytesType } from '../../core/bytes.ts';
 import { isDistrust, isUnconnected } from '../../core/connect-errors.ts';
 import { codeOf, type Failure, failure, type FailureCode, messageOf } from '../../core/errors.ts';
 import { isOperatorToken } from '../../state/tokens.ts';
 import { limit } from '../timers.ts';
-import { fileIn, jsonOrNone, piecesOf } from './http-body.ts';
+import { fileIn, piecesOf } from './http-body.ts';
 import { HttpError, httpErrorOf, type NodeLoss } from './http-error.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
 import type { NodeWatch } from './node-watch.ts';
@@ -74,7 +75,7 @@ export class HttpExchange {
       init.onAnswer?.(response);
       if (init.accept === 'bytes' && response.ok) return await fileIn(response.body);
       const text = await (init.read?.(response) ?? response.text());
-      const answer = jsonOrNone(text);
+      const answer = jsonIn(text);
       if (!response.ok || (answer === undefined && text !== '')) throw httpErrorOf(endpoint, response.status, answer, method === 'GET');
       return answer;
     } catch (error) {
@@ -114,7 +115,7 @@ export class HttpExchange {
       const clusterId = response.rawHeaders?.[clusterHeader];
       if (source !== undefined && typeof clusterId === 'string') source.clusterId = clusterId;
       if (response.ok && response.body !== null) return piecesOf(response.body, silence, failed);
-      throw httpErrorOf(endpoint, response.status, jsonOrNone(await response.text()), true);
+      throw httpErrorOf(endpoint, response.status, jsonIn(await response.text()), true);
     } catch (error) {
       throw failed(error);
     } finally {

@@ -1,5 +1,6 @@
 import type { Agent } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { atMost } from '../at-most.ts';
 import type { ClientTls } from '../types.ts';
 
 export interface HttpInit {
@@ -31,15 +32,6 @@ export interface HttpsOptions extends ClientTls {
   readonly maxTextBytes?: number;
 }
 
-async function* atMost(maxBytes: number, body: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let bytes = 0;
-  for await (const piece of body) {
-    bytes += piece.length;
-    if (bytes > maxBytes) throw new Error(`the answer is longer than ${maxBytes} bytes`);
-    yield piece;
-  }
-}
-
 function closeUnused({ freeSockets }: Agent): void {
   for (const socket of Object.values(freeSockets).flat()) socket?.destroy();
 }
@@ -65,7 +57,8 @@ export function secureFetch(
       const asked = request(url, { agent, method, headers, signal }, (answer) => {
         isAnswered = true;
         const { statusCode: status = 0 } = answer;
-        const read = (): Promise<string> => text(maxTextBytes === undefined ? answer : atMost(maxTextBytes, answer));
+        const tooLong = (): Error => new Error(`the answer is longer than ${maxTextBytes} bytes`);
+        const read = (): Promise<string> => text(maxTextBytes === undefined ? answer : atMost(answer, maxTextBytes, tooLong));
         resolve({ ok: status >= 200 && status < 300, status, rawHeaders: answer.headers, body: answer, text: read });
       });
       asked.once('error', (error) => {
