@@ -1,3 +1,5 @@
+import { retryPauseMs } from '../core/backoff.ts';
+
 /** Delay of the first retry, doubled after each failure. Short, because a restarted peer is usually back at once. */
 const firstRetryMs = 100;
 /**
@@ -19,7 +21,7 @@ const steadyMs = 1000;
 /** The delay after this number of failures in a row; `fraction` is a random number in [0, 1). */
 export function retryDelayMs(failures: number, fraction: number): number {
   if (failures === 0) return 0;
-  const base = Math.min(maxRetryMs, firstRetryMs * 2 ** Math.min(failures - 1, 10));
+  const base = retryPauseMs({ firstMs: firstRetryMs, maxMs: maxRetryMs }, failures);
   return Math.min(maxRetryMs, base * (1 - jitter + 2 * jitter * fraction));
 }
 

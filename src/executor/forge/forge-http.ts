@@ -5,6 +5,7 @@ import type { HttpAnswer } from '../../client/link/secure-fetch.ts';
 import type { Environment } from '../../core/environment.ts';
 import { messageOf } from '../../core/errors.ts';
 import { jsonIn } from '../../core/parse-json.ts';
+import { retryAfterMsIn } from '../../network/retry-after.ts';
 import { outboundFetch } from '../network/outbound-fetch.ts';
 
 /** The forge has refused a request, and would refuse it again. */
@@ -216,7 +217,7 @@ const problemSchema = z.object({ message: z.string(), errors: z.array(z.object({
 /** The time for which the headers ask to send nothing. */
 function restMsIn(headers: Headers, dateMs: number): number | undefined {
   const after = headers.get('retry-after');
-  if (after !== null) return /^\d+$/.test(after) ? 1000 * Number(after) : Date.parse(after) - dateMs || unnamedLimitMs;
+  if (after !== null) return retryAfterMsIn(after, dateMs) ?? unnamedLimitMs;
   if (headers.get('x-ratelimit-remaining') !== '0') return undefined;
   return Math.max(0, 1000 * Number(headers.get('x-ratelimit-reset')) - dateMs) || 1000;
 }

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { shortenedText } from '../../client/worker/outcome.ts';
 import { jsonIn } from '../../core/parse-json.ts';
+import { retryAfterMsIn } from '../../network/retry-after.ts';
 import { maxRestMs } from '../../state/bounds.ts';
 import { troubleOf } from '../drivers/trouble.ts';
 import type { TokenCounts } from './bill.ts';
@@ -174,7 +175,7 @@ function faultOf(status: number, said: string, retryAfterMs: number | undefined)
 /** A date counts from the server's own time, because the clocks may differ. The result is at least 1. */
 function retryAfterIn(headers: ChatExchange['headers']): number | undefined {
   const [after = '', exact = '', date = ''] = ['retry-after', 'retry-after-ms', 'date'].map((name) => words.parse(headers[name]));
-  const named = /^-?[\d.]+$/.test(after) ? 1000 * Number(after) : Date.parse(after) - (Date.parse(date) || Date.now());
+  const named = retryAfterMsIn(after, Date.parse(date) || Date.now());
   const ms = [Number.parseFloat(exact), named].find(Number.isFinite);
   return ms === undefined ? undefined : Math.min(Math.max(1, ms), maxRestMs);
 }

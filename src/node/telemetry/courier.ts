@@ -2,9 +2,11 @@ import { addAbortListener } from 'node:events';
 import { Agent as HttpAgent, type IncomingMessage, request as httpRequest } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { retryPauseMs } from '../../core/backoff.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Logger } from '../../core/logger.ts';
 import { proxyFor } from '../../network/proxy-choice.ts';
+import { retryAfterMsIn } from '../../network/retry-after.ts';
 import { TunnelAgent } from '../../network/tunnel-agent.ts';
 
 /** A receiver of POST requests, and how items reach it. Sizes are in the unit that is counted, such as spans. */
@@ -53,7 +55,7 @@ interface Parcel<T> {
 }
 
 /** The pause before a retry doubles from the first to the last. */
-const [firstPauseMs, lastPauseMs] = [500, 15_000];
+const backoff = { firstMs: 500, maxMs: 15_000 };
 /** Time that a stopping node gives the receiver. */
 const farewellMs = 1000;
 const maxResponseLength = 4096;
@@ -69,9 +71,9 @@ interface Response {
   readonly retryAfter?: string | undefined;
 }
 
-/** The pause that `Retry-After` asks for, in seconds or by a date (RFC 9110 §10.2.3). */
+/** The pause that `Retry-After` asks for, within our limit. */
 export function askedMs(retryAfter = ''): number | undefined {
-  const ms = Number.isNaN(Number(retryAfter)) ? Date.parse(retryAfter) - Date.now() : 1000 * Number(retryAfter);
+  const ms = retryAfterMsIn(retryAfter, Date.now()) ?? 0;
   return ms > 0 ? Math.min(ms, maxAskedMs) : undefined;
 }
 
@@ -172,7 +174,7 @@ export class Courier<T> {
     const { signal } = this.#stopped;
     const agent = (this.#agent ??= agentFor(url));
     const endMs = clock.monotonicMs() + giveUpMs;
-    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
+    for (let failures = 1; ; failures++) {
       const posting = requestFor(batch.map(({ item }) => item));
       if (posting === undefined) return undefined;
       const { status, text, retryAfter } = await postJson(url, posting, { agent, requestMs, signal }).catch(
@@ -192,6 +194,7 @@ export class Courier<T> {
         return undefined;
       }
       const failure = status === 0 ? text : `it has answered ${status}`;
+      const pauseMs = retryPauseMs(backoff, failures);
       if ((status !== 0 && !isTemporary(status)) || clock.monotonicMs() + pauseMs > endMs) return failure;
       await sleep(pauseMs, undefined, { signal }).catch(() => {});
       if (signal.aborted) return failure;

@@ -1,5 +1,6 @@
 import { approval, type GuardedAction } from '../../byzantine/certificates/guard.ts';
 import type { Hashes } from '../../byzantine/crypto.ts';
+import { retryPauseMs } from '../../core/backoff.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { Voting } from '../../voting/votes.ts';
@@ -21,7 +22,7 @@ const validMs = 86_400_000;
  * Pause after a vote without a decision, before the next vote on the same change. It doubles each time, up to the
  * maximum.
  */
-const [firstPauseMs, longestPauseMs] = [60_000, 3_600_000];
+const backoff = { firstMs: 60_000, maxMs: 3_600_000 };
 /** Pause after a vote could not be opened, for example because too few members were reachable. */
 const refusedPauseMs = 1000;
 /** How long a needed change waits for anything but a vote of this leader. Any client or liar can cause the others. */
@@ -97,7 +98,7 @@ export class Promotions {
     const { clock, logger } = this.#ports;
     const { kind, subject, payload } = action;
     const nowMs = clock.monotonicMs();
-    if (isNeeded) this.#insistsMs = nowMs + timeoutMs + firstPauseMs;
+    if (isNeeded) this.#insistsMs = nowMs + timeoutMs + backoff.firstMs;
     this.#opened = action;
     this.#notBeforeMs.set(payload, nowMs + pauseMs(failed + 1));
     const options = [approval, 'reject'];
@@ -110,4 +111,4 @@ export class Promotions {
   }
 }
 
-const pauseMs = (failed: number): number => (failed === 0 ? 0 : Math.min(longestPauseMs, firstPauseMs * 2 ** (failed - 1)));
+const pauseMs = (failed: number): number => (failed === 0 ? 0 : retryPauseMs(backoff, failed));
