@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -60,7 +60,8 @@ export async function benchPartition(
   options: PartitionBench,
   report: (figures: TrialFigures | BusyFigures) => void,
 ): Promise<LoadFigures & { readonly bench: 'partition'; readonly isEqual: boolean }> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-bench-'));
+  const directory = temporary.path;
   const cluster = new DevCluster(directory, options.executable, options.interrupt);
   const [httpPort, peerPort] = [await freeRange(nodes), await freeRange(nodes)];
   try {
@@ -86,7 +87,6 @@ export async function benchPartition(
     return { bench: 'partition', ...(await load.check(trials.http(trials.endpoints))), isEqual: await trials.areEqual() };
   } finally {
     await cluster.down();
-    await rm(directory, { recursive: true, force: true });
   }
 }
 

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient, type QuorateClient } from '../../src/client/index.ts';
@@ -31,7 +31,8 @@ const megabyte = 1_000_000;
  */
 export async function benchSnapshot(flags: SnapshotBenchFlags, context: Context, report: Report): Promise<void> {
   const { megabytes, valueBytes, roundTrip: roundTripMs, mbit: mbitPerSecond } = flags;
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-bench-'));
+  const directory = temporary.path;
   const bench = new SnapshotBench(directory, { port: await freeRange(6), speed: { roundTripMs, mbitPerSecond } }, context, report);
   try {
     await bench.begin();
@@ -42,7 +43,6 @@ export async function benchSnapshot(flags: SnapshotBenchFlags, context: Context,
     for (const name of ['node-2', 'node-3']) await bench.join(name);
   } finally {
     await bench.end();
-    await rm(directory, { recursive: true, force: true });
   }
 }
 

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { createHash, randomUUID } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
+import { mkdtempDisposable, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { keyAnswer } from '../../src/contract/answers/keys.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
@@ -63,17 +63,14 @@ export async function newestCopy(path: string): Promise<Copy> {
 export async function drill({ file, savedAtMs }: Copy, parent: string, context: Context): Promise<Drilled> {
   const [startMs, ageMs] = [performance.now(), Math.max(0, Math.round(Date.now() - savedAtMs))];
   const { header, stateHash } = await inspectFile(file);
-  const dataDir = await mkdtemp(join(parent, 'quorate-drill-')).catch((error: unknown) => {
+  await using temporary = await mkdtempDisposable(join(parent, 'quorate-drill-')).catch((error: unknown) => {
     throw failed(`no directory can be made in ${parent}: ${messageOf(error)}`, 'name another with --dir');
   });
-  try {
-    const port = await freeRange(2);
-    await restore(file, stateHash, dataDir, port);
-    const endMs = await serve(dataDir, port, context);
-    return { file, clusterId: header.clusterId, index: header.index, stateHash, tookMs: Math.round(endMs - startMs), ageMs };
-  } finally {
-    await rm(dataDir, { recursive: true, force: true });
-  }
+  const dataDir = temporary.path;
+  const port = await freeRange(2);
+  await restore(file, stateHash, dataDir, port);
+  const endMs = await serve(dataDir, port, context);
+  return { file, clusterId: header.clusterId, index: header.index, stateHash, tookMs: Math.round(endMs - startMs), ageMs };
 }
 
 function hashOf(records: Iterable<SnapshotRecord>): string {

@@ -1,6 +1,6 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -51,7 +51,8 @@ export async function benchFloor(flags: FloorFlags, interrupt: AbortSignal, repo
 
 /** Calls `use` with the ports of the first of three bare processes. */
 export async function withBareNodes(interrupt: AbortSignal, hasPackages: boolean, use: (ports: Ports) => Promise<void>): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-floor-'));
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-floor-'));
+  const directory = temporary.path;
   const script = fileURLToPath(new URL('floor-node.js', import.meta.url));
   const nodes: ReturnType<typeof fork>[] = [];
   const start = async (...followers: readonly Ports[]): Promise<Ports> => {
@@ -70,7 +71,6 @@ export async function withBareNodes(interrupt: AbortSignal, hasPackages: boolean
   } finally {
     for (const node of nodes) node.kill();
     await Promise.all(nodes.map(exitOf));
-    await rm(directory, { recursive: true, force: true });
   }
 }
 

@@ -1,5 +1,5 @@
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -98,14 +98,11 @@ export async function benchFootprint(rounds: number, context: Context): Promise<
 }
 
 async function measureAnew(prepare: Prepare, context: Context): Promise<Footprint> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
-  try {
-    const port = await freeRange(2 * nodes);
-    const endpoints = Array.from({ length: nodes }, (_, i) => `http://127.0.0.1:${port + i}`);
-    return await measure(await prepare(directory, port, context), endpoints, context);
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-bench-'));
+  const directory = temporary.path;
+  const port = await freeRange(2 * nodes);
+  const endpoints = Array.from({ length: nodes }, (_, i) => `http://127.0.0.1:${port + i}`);
+  return await measure(await prepare(directory, port, context), endpoints, context);
 }
 
 async function measure(subject: Subject, endpoints: readonly string[], { interrupt }: Context): Promise<Footprint> {

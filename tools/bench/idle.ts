@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, readdir, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -94,7 +94,8 @@ async function measureAll(
   options: IdleOptions,
   { executable, interrupt }: Context,
 ): Promise<readonly IdleRow[]> {
-  const root = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-bench-'));
+  const root = temporary.path;
   const ends: (() => Promise<unknown>)[] = [];
   try {
     const groups = [etcd];
@@ -110,7 +111,6 @@ async function measureAll(
     return rowsOf(uses, options.beside);
   } finally {
     await Promise.allSettled(ends.map((end) => end()));
-    await rm(root, { recursive: true, force: true });
   }
 }
 

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -70,7 +70,9 @@ export function sessionAt(endpoints: readonly string[]) {
 export async function benchMcp({ sessions: count, seconds }: McpBenchFlags, context: Context) {
   const { executable, interrupt } = context;
   const startMs = await firstAnswerMs(context);
-  const [directory, port] = [await mkdtemp(join(tmpdir(), 'quorate-bench-')), await freeRange(2 * nodes)];
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-bench-'));
+  const directory = temporary.path;
+  const port = await freeRange(2 * nodes);
   const { members } = await initCluster({ nodes, directory, httpPort: port, peerPort: port + nodes, isToy: true });
   const endpoints = members.map(({ http }) => http);
   const daemons = members.map(({ name }) =>
@@ -104,6 +106,5 @@ export async function benchMcp({ sessions: count, seconds }: McpBenchFlags, cont
     await Promise.all(sessions.map(({ bridge }) => bridge.end(0)));
     for (const daemon of daemons) daemon.kill('SIGKILL');
     await Promise.all(daemons.map(exitOf));
-    await rm(directory, { recursive: true, force: true });
   }
 }

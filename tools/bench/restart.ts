@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient } from '../../src/index.ts';
@@ -34,7 +34,8 @@ export async function benchRestart(
   { executable, interrupt }: Context,
   report: (figures: RestartFigures) => void,
 ): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'quorate-bench-'));
+  await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-bench-'));
+  const directory = temporary.path;
   const port = await freeRange(2);
   const url = `http://127.0.0.1:${port}`;
   const dataDir = join(directory, 'node-1');
@@ -66,6 +67,5 @@ export async function benchRestart(
   } finally {
     node?.kill('SIGKILL');
     if (node !== undefined) await exitOf(node);
-    await rm(directory, { recursive: true, force: true });
   }
 }

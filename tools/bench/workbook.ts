@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { rmSync } from 'node:fs';
-import { mkdtemp, open, readFile, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, open, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -22,8 +21,8 @@ export function addWorkbookBench(bench: Command, context: Context, isJson: () =>
     .option('--rows <list>', 'comma-separated numbers of rows', wholeNumbers(1, 1_000_000), [10_000, 100_000])
     .action(async (flags: { readonly rows: readonly number[] }) => {
       for (const rows of flags.rows) {
-        const folder = await mkdtemp(join(tmpdir(), 'quorate-workbook-'));
-        const figures = await benchWorkbook(rows, folder, context).finally(() => rmSync(folder, { recursive: true }));
+        await using folder = await mkdtempDisposable(join(tmpdir(), 'quorate-workbook-'));
+        const figures = await benchWorkbook(rows, folder.path, context);
         const texts = Object.entries(figures).map(([name, { seconds, peakMb }]) => `${name} ${seconds} s, ${peakMb} MB`);
         context.out(`${isJson() ? JSON.stringify({ bench: 'workbook', rows, ...figures }) : `${rows} rows: ${texts.join('; ')}`}\n`);
       }

@@ -1,4 +1,4 @@
-import { chmod, mkdtemp, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import { chmod, mkdtempDisposable, readdir, stat, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /**
@@ -8,31 +8,28 @@ import { join } from 'node:path';
  * @throws the system's error if the folder can't be written.
  */
 export async function exactSettingsFor(folder: string): Promise<string[]> {
-  const probe = await mkdtemp(join(folder, '.probe-'));
-  try {
-    const file = join(probe, 'file');
-    await writeFile(file, '');
-    const isExecutableAs = (mode: number): Promise<boolean> =>
-      chmod(file, mode).then(
-        async () => ((await stat(file)).mode & 0o100) !== 0,
-        () => false,
-      );
-    const hasModes = (await isExecutableAs(0o700)) && !(await isExecutableAs(0o600));
-    const hasLinks = await symlink('file', join(probe, 'link')).then(
-      () => true,
+  await using temporary = await mkdtempDisposable(join(folder, '.probe-'));
+  const probe = temporary.path;
+  const file = join(probe, 'file');
+  await writeFile(file, '');
+  const isExecutableAs = (mode: number): Promise<boolean> =>
+    chmod(file, mode).then(
+      async () => ((await stat(file)).mode & 0o100) !== 0,
       () => false,
     );
-    return [
-      `core.fileMode=${hasModes}`,
-      `core.symlinks=${hasLinks}`,
-      'core.ignoreCase=false',
-      'core.autocrlf=false',
-      'core.eol=lf',
-      'core.attributesFile=/dev/null',
-    ];
-  } finally {
-    await rm(probe, { recursive: true, force: true });
-  }
+  const hasModes = (await isExecutableAs(0o700)) && !(await isExecutableAs(0o600));
+  const hasLinks = await symlink('file', join(probe, 'link')).then(
+    () => true,
+    () => false,
+  );
+  return [
+    `core.fileMode=${hasModes}`,
+    `core.symlinks=${hasLinks}`,
+    'core.ignoreCase=false',
+    'core.autocrlf=false',
+    'core.eol=lf',
+    'core.attributesFile=/dev/null',
+  ];
 }
 
 /** Whether a folder has a path in exactly this case. A Mac opens a file by its old name after a change of case. */

@@ -1,4 +1,4 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -70,7 +70,8 @@ export class ShownChanges {
     const { base, worktree } = shown;
     const patch = await this.#patchOf(shown);
     if (patch === undefined || (await repository.find(base, worktree)) === undefined) return undefined;
-    const folder = await mkdtemp(join(tmpdir(), temporaryPrefix('patch')));
+    await using temporary = await mkdtempDisposable(join(tmpdir(), temporaryPrefix('patch')));
+    const folder = temporary.path;
     try {
       const git = repository.exactGit.in(repository.root, { GIT_INDEX_FILE: join(folder, 'index') });
       await writeFile(join(folder, 'patch'), patch);
@@ -80,8 +81,6 @@ export class ShownChanges {
     } catch (error) {
       if (error instanceof GitError && typeof error.exit === 'number') return undefined;
       throw error;
-    } finally {
-      await rm(folder, { recursive: true, force: true });
     }
   }
 
