@@ -95,7 +95,14 @@ describe('package', () => {
 
   it('quorate loads no server, and changes nothing global', () => {
     expect(loadedBy(fileOf('.'))).to.deep.equal({
-      packages: ['@exodus/bytes/encoding-lite.js', '@noble/hashes/sha2.js', '@noble/hashes/utils.js', 'msgpackr', 'ws'],
+      packages: [
+        '@exodus/bytes/encoding-lite.js',
+        '@noble/hashes/sha2.js',
+        '@noble/hashes/utils.js',
+        'eventsource-parser',
+        'msgpackr',
+        'ws',
+      ],
       effects: [],
     });
     // The same check finds them for a module that does load them.
@@ -104,10 +111,11 @@ describe('package', () => {
   });
 
   it('the executable loads only what a command needs', () => {
-    const small = ['@exodus/bytes/encoding-lite.js', 'cli-table3', 'commander', 'picocolors', 'zod'];
+    const small = ['@exodus/bytes/encoding-lite.js', 'cli-table3', 'commander', 'zod'];
 
-    for (const file of ['main.js', 'commands/completion.js', 'commands/kv.js'])
-      expect(loadedBy(join(root, 'dist/daemon', file)).packages, file).to.deep.equal(small);
+    expect(loadedBy(join(root, 'dist/daemon/main.js')).packages).to.deep.equal(small);
+    for (const file of ['commands/completion.js', 'commands/kv.js'])
+      expect(loadedBy(join(root, 'dist/daemon', file)).packages, file).to.have.members([...small, 'eventsource-parser']);
   });
 
   it('the help, which has all commands, loads no server', () => {

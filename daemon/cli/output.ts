@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
+import { styleText } from 'node:util';
 import Table from 'cli-table3';
-import pc from 'picocolors';
 import { isObject } from '../../src/core/object-of.ts';
 import type { Format } from './settings.ts';
 import { escapeUnseen } from '../../src/core/unseen.ts';
@@ -16,8 +16,11 @@ const ownColour = `${escape}[${mark};`;
 
 /** Uses colours only on a terminal, and not if NO_COLOR is set (no-color.org). Only a `Printer` can print them. */
 export function colorsFor({ env, stdoutIsTerminal }: Pick<Context, 'env' | 'stdoutIsTerminal'>): Colors {
-  const colors = pc.createColors(stdoutIsTerminal && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb');
-  const marked = (name: keyof Colors) => (text: string) => colors[name](visible(text, '\n\t')).replaceAll(`${escape}[`, ownColour);
+  const hasColors = stdoutIsTerminal && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb';
+  const marked = (name: keyof Colors) => (text: string) => {
+    const safe = visible(text, '\n\t');
+    return (hasColors ? styleText(name, safe, { validateStream: false }) : safe).replaceAll(`${escape}[`, ownColour);
+  };
   return { bold: marked('bold'), dim: marked('dim'), red: marked('red'), green: marked('green'), yellow: marked('yellow') };
 }
 

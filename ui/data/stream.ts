@@ -1,4 +1,5 @@
 import { effect, signal } from '@preact/signals';
+import { createParser } from 'eventsource-parser';
 import type { Reach, Status } from './answers.ts';
 import { journal, keep, noteLeader, noteStep, type TaskEvent } from './journal.ts';
 import { get, refusalOf, send, token, withQuery } from './request.ts';
@@ -103,14 +104,14 @@ async function readStream(stop: AbortSignal): Promise<void> {
     lostMs = undefined;
     tell('all');
     const reader = body.pipeThrough(new TextDecoderStream()).getReader();
-    let rest = '';
+    const topics = new Set<Topic>();
+    const parser = createParser({ onEvent: ({ data }) => topics.add(take(JSON.parse(data))) });
     for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
       clearTimeout(timer);
       timer = watch();
-      const lines = (rest + piece.value).split('\n');
-      rest = lines.pop() ?? '';
-      const topics = lines.flatMap((line) => (line.startsWith('data: ') ? take(JSON.parse(line.slice('data: '.length))) : []));
-      for (const topic of new Set(topics)) tell(topic);
+      parser.feed(piece.value);
+      for (const topic of topics) tell(topic);
+      topics.clear();
     }
   } finally {
     clearTimeout(timer);

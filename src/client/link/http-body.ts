@@ -1,3 +1,4 @@
+import { createParser } from 'eventsource-parser';
 import { concatBytes } from '../../core/bytes.ts';
 import { failure } from '../../core/errors.ts';
 import { jsonIn } from '../../core/parse-json.ts';
@@ -26,21 +27,22 @@ const maxEventText = 2 ** 21;
 
 export async function* parseEvents(body: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
   const decoder = new TextDecoder();
-  let text = '';
+  const events: ServerEvent[] = [];
+  let isTooLong = false;
+  const parser = createParser({
+    maxBufferSize: maxEventText,
+    // An id without data tells a stream's position. If the block has data, its event follows and replaces this one.
+    onId: (id) => events.push({ id, event: 'message', data: undefined }),
+    onEvent: ({ id, event = 'message', data }) => {
+      if (id !== undefined) events.pop();
+      events.push({ id: id ?? '', event, data: jsonIn(data) });
+    },
+    onError: ({ type }) => (isTooLong ||= type === 'max-buffer-size-exceeded'),
+  });
   for await (const chunk of body) {
-    text += decoder.decode(chunk, { stream: true });
-    for (let at = text.indexOf('\n\n'); at >= 0; at = text.indexOf('\n\n')) {
-      const fields = new Map<string, string>();
-      for (const line of text.slice(0, at).split('\n')) {
-        const colon = line.indexOf(':');
-        if (colon > 0) fields.set(line.slice(0, colon), line.slice(colon + 1).trimStart());
-      }
-      text = text.slice(at + 2);
-      const [id, data] = [fields.get('id'), fields.get('data')];
-      if (id === undefined && data === undefined) continue;
-      yield { id: id ?? '', event: fields.get('event') ?? 'message', data: data === undefined ? undefined : jsonIn(data) };
-    }
-    if (text.length > maxEventText) throw new HttpError(failure('internal', 'the node sent an event that is too long'), 200);
+    parser.feed(decoder.decode(chunk, { stream: true }));
+    for (const event of events.splice(0)) yield event;
+    if (isTooLong) throw new HttpError(failure('internal', 'the node sent an event that is too long'), 200);
   }
 }
 

@@ -322,7 +322,7 @@ describe('end to end: a global install from git', () => {
       scripts,
       config,
       bundleDependencies,
-      dependencies: { picocolors: dependencies.picocolors, ws: dependencies.ws },
+      dependencies: { 'eventsource-parser': dependencies['eventsource-parser'], ws: dependencies.ws },
       devDependencies: { anser: devDependencies.anser, chai: devDependencies.chai },
     };
     const program = `#!/usr/bin/env node\nconsole.log(require("ws").name)`;

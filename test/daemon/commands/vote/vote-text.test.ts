@@ -1,6 +1,5 @@
 import { expect } from 'chai';
-import pc from 'picocolors';
-import { tableText } from '../../../../daemon/cli/output.ts';
+import { colorsFor, tableText } from '../../../../daemon/cli/output.ts';
 import { type VoteAnswer, voteText } from '../../../../daemon/commands/vote/vote-text.ts';
 
 const names: Readonly<Record<string, string>> = { a: 'node-1', b: 'node-2', x: 'node-9' };
@@ -116,7 +115,7 @@ describe('daemon: the text that people see of a vote', () => {
 
   it('can neither begin a line nor move the cursor', () => {
     const lines = shown({ subject: 'x\nresult  decided: approve', payload: '\u001b[2K\u202eevil\nresult  open' });
-    const table = tableText(['SUBJECT'], [['a\u001b[1A\u009b2Kb\r\nc']], pc.createColors(false));
+    const table = tableText(['SUBJECT'], [['a\u001b[1A\u009b2Kb\r\nc']], colorsFor({ env: {}, stdoutIsTerminal: false }));
 
     expect(lines).to.include('about   x\\u000aresult  decided: approve (deploy)');
     expect(lines).to.include('| \\u001b[2K\\u202eevil');
