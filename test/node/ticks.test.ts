@@ -15,7 +15,7 @@ describe('node: ticks', () => {
 
   it('wait for those frames also if other work takes so long that the next tick is on time', async () => {
     const { order } = await firstTick(20, () => {
-      // A new timer makes the event loop of Node.js 20 read its clock, and run what is due then, before it polls.
+      // A new timer makes the event loop read its clock, and run what is due then, before it polls.
       void sleep(25).then(() => {
         spin(21);
         return sleep(1);

@@ -1,8 +1,7 @@
 import { configure, type FileEntry, Reader, ZipReader } from '@zip.js/zip.js/lib/zip-core-native.js';
 import { limitBytes, limitCount, workbookBounds, WorkbookFlaw } from './flaws.ts';
 
-// The DecompressionStream of Node.js 20 has no effective backpressure, so it would unpack a whole sheet into memory.
-configure({ useWebWorkers: false, useCompressionStream: false, chunkSize: 2 ** 14 });
+configure({ useWebWorkers: false, chunkSize: 2 ** 14 });
 
 export interface ArchiveBytes {
   readonly size: number;
