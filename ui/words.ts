@@ -1,4 +1,4 @@
-import { nounFor } from '../src/core/words.ts';
+import { nounFor, secondsText } from '../src/core/words.ts';
 
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
 
@@ -11,7 +11,7 @@ export const listed = (names: readonly string[]): string =>
 
 export function duration(ms: number): string {
   if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
-  if (ms < 10_000) return `${(ms / 1000).toFixed(1)} s`;
+  if (ms < 10_000) return secondsText(ms);
   return elapsed(ms).replace(/ 0 \w+$/, '');
 }
 

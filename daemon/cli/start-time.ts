@@ -5,7 +5,7 @@ const form = /^(?:(\d{4}-\d\d-\d\d|today|tomorrow)[t\s]*)?(?:(\d\d?):(\d\d)(:\d\
 
 const minuteMs = 60_000;
 
-/** The offset of this machine's time zone from UTC at a time. */
+/** The offset of this machine's time zone from UTC at a time. `Temporal` would take a `TZ` such as `JST-9` for UTC. */
 const localOffsetMs = (unixMs: number): number => -new Date(unixMs).getTimezoneOffset() * minuteMs;
 
 /**

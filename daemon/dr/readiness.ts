@@ -1,5 +1,5 @@
 import { type Member, type Survey, weaknessOf } from './members.ts';
-import { type Recovery, spanText } from './reports.ts';
+import { fineSpanText, type Recovery } from './reports.ts';
 
 export interface Limits {
   readonly maxLag: number;
@@ -22,7 +22,7 @@ export function missingOf(
     missing.push('no member in a second region has the log; add a learner there');
   if (copy === null) missing.push('no copy was saved; run `quorate snapshot save`');
   else if (ts - copy.ts > limits.maxCopyAge)
-    missing.push(`the last copy is ${spanText(ts - copy.ts)} old; the limit is ${spanText(limits.maxCopyAge)}`);
+    missing.push(`the last copy is ${fineSpanText(ts - copy.ts)} old; the limit is ${fineSpanText(limits.maxCopyAge)}`);
   if (failure !== null) missing.push('the last drill failed; run `quorate dr drill`');
   return missing;
 }

@@ -1,6 +1,8 @@
 import type * as z from 'zod';
 import { recoveryAnswer } from '../../src/contract/answers/recovery.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
+import { secondsText } from '../../src/core/words.ts';
+import { spanText } from '../../src/tasks/gates/gate.ts';
 import { ApiError } from '../cli/http.ts';
 import type { Session } from '../cli/session.ts';
 
@@ -32,9 +34,4 @@ export async function report({ http, printer }: Session, body: Report): Promise<
 }
 
 /** Returns for example `2.4 s`, `14 min` or `3 days`. */
-export function spanText(ms: number): string {
-  const [seconds, minutes, hours] = [ms / 1000, ms / 60_000, ms / 3_600_000];
-  if (seconds < 120) return `${seconds.toFixed(1)} s`;
-  if (minutes < 120) return `${Math.round(minutes)} min`;
-  return hours < 48 ? `${Math.round(hours)} h` : `${Math.round(hours / 24)} days`;
-}
+export const fineSpanText = (ms: number): string => (ms < 120_000 ? secondsText(ms) : spanText(ms));

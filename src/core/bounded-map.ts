@@ -1,6 +1,9 @@
 import { AgingMap } from './aging-map.ts';
 
-/** A map that drops its oldest entry to make room for a new one: `size <= maxSize`. */
+/**
+ * A map that drops its oldest entry to make room for a new one: `size <= maxSize`. Not `lru-cache`, which takes memory
+ * for all entries at once: 220 KB for an empty map of 10,000.
+ */
 export class BoundedMap<K, V> extends AgingMap<K, V> {
   readonly #maxSize: number;
 

@@ -8,7 +8,7 @@ import { tableText } from '../../cli/output.ts';
 import { openSession } from '../../cli/session.ts';
 import { layoutAnswerSchema } from '../../cli/answers/layout.ts';
 import { membersOf } from '../../dr/members.ts';
-import { type Recovery, recoverySchema, spanText } from '../../dr/reports.ts';
+import { fineSpanText, type Recovery, recoverySchema } from '../../dr/reports.ts';
 import { type Limits, missingOf, regionsWithLag } from '../../dr/readiness.ts';
 
 /** `dr check`. */
@@ -46,8 +46,8 @@ export function addCheck(dr: Command, context: Context): void {
 
 const linesOf = ({ copy, drill, recovery, ts }: Recovery): string[] =>
   factLines([
-    ['last copy', copy === null ? 'none' : `${spanText(ts - copy.ts)} old, index ${copy.index}, state ${copy.stateHash}`],
-    ['last drill', drill === null ? 'none has passed' : `passed ${spanText(ts - drill.ts)} ago, in ${spanText(drill.tookMs)}`],
+    ['last copy', copy === null ? 'none' : `${fineSpanText(ts - copy.ts)} old, index ${copy.index}, state ${copy.stateHash}`],
+    ['last drill', drill === null ? 'none has passed' : `passed ${fineSpanText(ts - drill.ts)} ago, in ${fineSpanText(drill.tookMs)}`],
     [
       'recovery keys',
       recovery === null ? 'none: no one can sign a promotion' : `${recovery.quorum} of ${recovery.keys.length} sign a promotion`,

@@ -4,8 +4,8 @@ import { example } from '../../cli/example.ts';
 import { factLines } from '../../cli/facts.ts';
 import { openSession } from '../../cli/session.ts';
 import type { Drilled } from '../../dev/drill.ts';
-import { spanText } from '../../dr/reports.ts';
 import { type DrillOptions, runDrillAndReport } from '../../dr/drill.ts';
+import { fineSpanText } from '../../dr/reports.ts';
 
 /** `dr drill`. */
 export function addDrill(dr: Command, context: Context): void {
@@ -24,7 +24,7 @@ export function addDrill(dr: Command, context: Context): void {
 
 const textOf = ({ file, clusterId, index, stateHash, tookMs, ageMs }: Drilled): string =>
   [
-    `the drill passed: it took ${spanText(tookMs)}, and the copy was ${spanText(ageMs)} old`,
+    `the drill passed: it took ${fineSpanText(tookMs)}, and the copy was ${fineSpanText(ageMs)} old`,
     ...factLines([
       ['copy', file],
       ['cluster', `${clusterId}, index ${index}`],

@@ -1,5 +1,6 @@
 import type { Episode, Story, ToldFault } from '../../../sim/story/story.ts';
 import { repairPhrases } from '../../../src/contract/repairs.ts';
+import { secondsText } from '../../../src/core/words.ts';
 
 /** Lines for the episodes, so that the whole output fits one screen. */
 const screenLines = 21;
@@ -7,9 +8,8 @@ const screenLines = 21;
 const maxNamed = 3;
 const indent = ' '.repeat(8);
 
-export const timeText = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`);
-const moment = (atMs: number): string => `${(atMs / 1000).toFixed(1)} s`;
-const at = (atMs: number, words: string): string => `${moment(atMs).padStart(indent.length - 2)}  ${words}`;
+export const timeText = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : secondsText(ms));
+const at = (atMs: number, words: string): string => `${secondsText(atMs).padStart(indent.length - 2)}  ${words}`;
 
 /** Tells a run, episode by episode. Unless `isVerbose`, it leaves out what a screen has no room for, and says so. */
 export function storyLines(story: Story, isVerbose: boolean): string[] {
@@ -39,7 +39,7 @@ function episodeLines(episode: Episode, { nodes, isWatched }: Story, most: numbe
   return [
     at(first.atMs, `${faultText(first)}; ${isWatched ? detectionText(episode) : 'the detector is off'}`),
     ...later.slice(0, most - 1).map((fault) => at(fault.atMs, `and ${faultText(fault)}`)),
-    ...(unnamed.length === 0 ? [] : [`${indent}… and ${unnamed.length} more until ${moment(untilMs)}; --verbose tells all`]),
+    ...(unnamed.length === 0 ? [] : [`${indent}… and ${unnamed.length} more until ${secondsText(untilMs)}; --verbose tells all`]),
     `${indent}${leadersText(episode, most)}; ${servingText(episode, nodes)}`,
     `${indent}${healText(episode)}`,
   ];
@@ -55,7 +55,7 @@ function leadersText({ leaderBefore, leadersAfter, serving, isOver }: Episode, m
   if (leadersAfter.length > most) return `${before}, then came ${leadersAfter.length} elections`;
   const after = leadersAfter.map(({ node, atMs }, i) => {
     const isAgain = node === (leadersAfter[i - 1]?.node ?? leaderBefore);
-    return `${node}${isAgain ? ' again' : ''} from ${moment(atMs)}`;
+    return `${node}${isAgain ? ' again' : ''} from ${secondsText(atMs)}`;
   });
   if (after.length > 0) return `${before}, then ${after.join(', ')}`;
   if (leaderBefore === undefined) return before;

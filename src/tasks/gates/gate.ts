@@ -44,7 +44,7 @@ export interface QueueGate {
   onAssigned?(queue: Queue, ts: number): void;
 }
 
-/** Returns for example `350 ms`, `8 s` or `3 min`. */
+/** Returns for example `350 ms`, `8 s` or `3 min`. `apply` stores it, so it can't depend on the data of `Intl`. */
 export function spanText(ms: number): string {
   if (ms < 1000) return `${Math.max(0, Math.round(ms))} ms`;
   if (ms < 120_000) return `${Math.round(ms / 1000)} s`;

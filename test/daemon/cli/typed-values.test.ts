@@ -28,6 +28,17 @@ describe('cli: values as people type them', () => {
     expect(keys).to.include({ 'snapshot-bytes': 2 ** 26, 'log-level': 'warn', 'store-check': 604_800_000, toy: true });
   });
 
+  it('reads a start in a zone that has only an offset', () => {
+    const zone = process.env['TZ'];
+    process.env['TZ'] = 'JST-9';
+    try {
+      expect(startTime('2027-04-01 09:30')).to.equal('2027-04-01T00:30:00.000Z');
+    } finally {
+      if (zone === undefined) delete process.env['TZ'];
+      else process.env['TZ'] = zone;
+    }
+  });
+
   describe('a start in Berlin, on the evening before the clocks change', () => {
     const zone = process.env['TZ'];
     const nowMs = Date.parse('2027-03-27T20:00+01:00');

@@ -1,11 +1,12 @@
 import type { Spread } from '../../../../sim/what-if/figures.ts';
+import { secondsText } from '../../../../src/core/words.ts';
 import { type Printer, tableText } from '../../../cli/output.ts';
 
 export type Row<T> = readonly [title: string, cell: (column: T) => string | number];
 
 export function timeText(ms: number | null): string {
   if (ms === null) return '-';
-  return ms < 10_000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`;
+  return ms < 10_000 ? `${ms} ms` : secondsText(ms);
 }
 
 export const spreadRows = <T>(title: string, of: (column: T) => Spread): readonly Row<T>[] => [
