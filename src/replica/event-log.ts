@@ -2,6 +2,7 @@ import { firstIndex } from '../core/first-index.ts';
 import type { LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import type { HealReport } from '../partition/heal/heal-report.ts';
 import type { Standing } from '../partition/partition-state.ts';
+import type { ClusterState } from '../state/state.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import { isNoticed } from '../wire/stream.ts';
 import type { Odd } from './audit/peer-logs.ts';
@@ -169,10 +170,13 @@ export class EventLog {
   }
 
   /** Removes the progress and the correlation of erased tasks. No other event has a task's own words. */
-  forgetErased(isErased: (task: TaskId) => boolean): void {
+  forgetErased({ tasks, history }: Pick<ClusterState, 'tasks' | 'history'>): void {
+    const isErased = (task: TaskId, { index, ts }: At): boolean =>
+      index <= (history.erasures.get(task)?.index ?? 0) || (ts < history.floorTs && tasks.get(task) === undefined);
     this.#events = this.#events.flatMap((event) => {
-      if (event.kind !== 'task' || !isErased(event.task)) return event;
-      return isProgress(event) ? [] : { ...event, correlation: undefined };
+      if (event.kind !== 'task' || !isErased(event.task, event)) return event;
+      if (isProgress(event)) return [];
+      return event.correlation === undefined ? event : { ...event, correlation: undefined };
     });
     this.#size = this.#events.reduce((size, event) => size + sizeOf(event), 0);
   }

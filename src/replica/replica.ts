@@ -478,7 +478,7 @@ export class Replica {
   /** Removes from memory what could tell of the tasks that the command at `index` has erased. */
   #onErased(index: LogIndex): void {
     this.divergence.withhold(index - 1);
-    this.events.forgetErased((task) => this.state.tasks.get(task) === undefined);
+    this.events.forgetErased(this.state);
   }
 
   /** Tells all parts what the log has done to the state. */

@@ -4,6 +4,7 @@ import { split } from '../../src/byzantine/ballots/witness.ts';
 import { taskId } from '../../src/core/ids.ts';
 import { EventLog, type NodeEvent, placeAfter, toldOf } from '../../src/replica/event-log.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
+import { Log, registration, submission } from '../support/state/log.ts';
 
 const event = (index: number): StateEvent => ({ kind: 'key', index, ts: 0, key: 'k', version: index });
 
@@ -15,6 +16,24 @@ describe('node: event log', () => {
 
     expect(log.after(299_998).map(({ index }) => index)).to.deep.equal([299_999, 300_000]);
     expect(log.after(5)[0]?.kind).to.equal('gap');
+  });
+
+  it('forgets the correlation of an erased task, and keeps that of a task which has only left the state', () => {
+    const applied = new Log();
+    const log = new EventLog(0);
+    applied.must(registration());
+    for (const task of ['erased', 'purged'].map(taskId)) {
+      applied.must(submission({ task, maxAttempts: 1, options: { correlation: `of-${task}` } }));
+      applied.must({ op: 'FailTask', task, fence: applied.assign(task), error: 'broken', retryable: true });
+    }
+    applied.must({ op: 'PurgeTask', task: taskId('purged') });
+    applied.must({ op: 'EraseTasks', ids: [{ task: taskId('erased') }] });
+    log.append(applied.events);
+
+    log.forgetErased(applied.state);
+
+    const correlations = log.after(0).map((each) => (each.kind === 'task' ? each.correlation : undefined));
+    expect(correlations).to.include('of-purged').and.not.include('of-erased');
   });
 
   it('keeps few long reports of heals, which any member can cause', () => {

@@ -62,12 +62,21 @@ export class EventReader {
     const [got, owed] = [read.filter(isOwed), this.#heard.splice(0).filter(isOwed)];
     // Another listener may notice something, which this one then hears before its cause.
     const logged = owed.filter(isLogged);
-    const isSame = got.length === owed.length && got.filter(isLogged).every((event, at) => event === logged[at]);
+    const isSame = got.length === owed.length && got.filter(isLogged).every((event, at) => this.#isKeptAs(logged[at], event));
     this.#hold(isSame, () => `a reader after ${index} gets ${textOf(got)}; a listener has heard ${textOf(owed)}`);
     const hasDropped = from > Math.max(index, this.#origin.appliedIndex);
     const isInBounds = read.length <= 2 * this.#maxEvents + 1 && (!hasDropped || read.length > this.#maxEvents);
     if (this.#isPlain) this.#hold(isInBounds, () => `a reader gets ${read.length} events, and ${this.#maxEvents} are to be kept`);
     this.#place = read.reduce(placeAfter, this.#place);
+  }
+
+  /** An event is kept as it was heard. Only an erasure changes it: its task's correlation goes. */
+  #isKeptAs(heard: ToldEvent | undefined, kept: ToldEvent): boolean {
+    if (heard === kept) return true;
+    if (heard?.kind !== 'task' || kept.kind !== 'task') return false;
+    const { erasures, floorTs } = this.#replica.state.history;
+    const isErased = erasures.has(heard.task) || heard.ts < floorTs;
+    return isErased && JSON.stringify({ ...heard, correlation: undefined }) === JSON.stringify(kept);
   }
 
   #hold(condition: boolean, detail: () => string): void {
