@@ -5,6 +5,7 @@ import { EventFeed } from '../../src/api/stream/events.ts';
 import { eventTurns } from '../../src/intake/stream-room.ts';
 import { EventLog, type NodeEvent, type ToldEvent, toldOf } from '../../src/replica/event-log.ts';
 import { Http } from '../../src/client/link/http.ts';
+import { failure, QuorateError } from '../../src/core/errors.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { localNode } from '../support/api/local-node.ts';
@@ -62,6 +63,26 @@ describe('api: readers of events', () => {
 
     expect(idle.some(({ isCutOff }) => isCutOff)).to.equal(true);
     expect(late.isCutOff).to.equal(false);
+  });
+
+  it('keep their subscription at a lagging node without a leader, and get the gap of another log once there is one', async () => {
+    const log = new EventLog(0);
+    const cutOff = [new QuorateError(failure('no_quorum', 'cut off'))];
+    const node = {
+      status: () => ({ appliedIndex: 3 }),
+      readPoint: () => (cutOff.length > 0 ? Promise.reject(cutOff.pop()) : Promise.resolve({ index: 4 })),
+      subscribe: log.subscribe.bind(log),
+    } as unknown as NodeService;
+    const sent: string[] = [];
+    const send = (bytes: Uint8Array): void => void sent.push(Buffer.from(bytes).toString());
+    const found = new EventFeed(node, eventTurns(systemTimers).of(''), { from: 70, ts: 0, kinds: [] }, send, () => {}).findPlace();
+
+    await new Promise(setImmediate);
+    expect(sent).to.eql([]);
+    log.append([{ kind: 'key', index: 4, ts: 0, key: 'k', version: 4 }]);
+    await found;
+
+    expect(sent.join()).to.include('gap');
   });
 
   it('get the progress that is reported at the index after which they began, and nothing else up to it', () => {

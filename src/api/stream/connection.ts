@@ -36,7 +36,6 @@ import {
   touchFor,
 } from './requests.ts';
 import { Arrivals } from './arrivals.ts';
-import { isOfAnotherLog } from '../events/new-events.ts';
 import { EventFeed } from './events.ts';
 import { Handovers } from './handovers.ts';
 import { Replies } from './replies.ts';
@@ -548,11 +547,10 @@ export class ClientConnection {
       feed.end();
       this.#room.requests.free(subscriptionBytes);
     });
-    const isStranger = await isOfAnotherLog(this.#node, after.from).catch((error: unknown) => {
+    await feed.findPlace().catch((error: unknown) => {
       if (feed.isBehind) this.#unsubscribe(id);
       throw error;
     });
-    if (isStranger && feed.isBehind) feed.restart();
     while (feed.isBehind) await this.#tellPast(id, feed);
     return null;
   }

@@ -1,10 +1,13 @@
+import { isTemporary } from '../../core/retry.ts';
 import { type EventPlace, isNewAfter, newLogGap, placeAfter, type ToldEvent } from '../../replica/event-log.ts';
 import type { NodeService } from '../../node/service.ts';
 import { encodeEvents, sizeOf } from '../../wire/stream.ts';
 import { anyone, type Caller, maySee } from '../callers.ts';
-import { followInTurns, priceOfTelling } from '../events/new-events.ts';
+import { followInTurns, isOfAnotherLog, priceOfTelling } from '../events/new-events.ts';
 import { isLastOfId } from '../events/event-texts.ts';
 import type { ClientTurns } from '../../intake/fair-turns.ts';
+
+type Source = Pick<NodeService, 'eventsAfter' | 'subscribe' | 'status' | 'readPoint'>;
 
 /** Size of past events after which a message ends. */
 const partBytes = 1024 * 1024;
@@ -21,7 +24,7 @@ const maxPackings = 8;
  * leave unread, and then each new one.
  */
 export class EventFeed {
-  readonly #node: Pick<NodeService, 'eventsAfter' | 'subscribe'>;
+  readonly #node: Source;
   readonly #turns: ClientTurns;
   readonly #kinds: readonly string[];
   readonly #caller: Caller;
@@ -33,7 +36,7 @@ export class EventFeed {
   isBehind = true;
 
   constructor(
-    node: Pick<NodeService, 'eventsAfter' | 'subscribe'>,
+    node: Source,
     turns: ClientTurns,
     {
       from,
@@ -53,8 +56,31 @@ export class EventFeed {
     this.#fail = fail;
   }
 
-  /** Tells a client that comes from another cluster of the gap, and goes back to the beginning of this log. */
-  restart(): void {
+  /**
+   * Begins again if the client comes from another cluster. A subscription outlasts an outage, so a node that reaches no
+   * leader asks again after its next event.
+   */
+  async findPlace(): Promise<void> {
+    while (this.isBehind) {
+      let stop = (): void => {};
+      const news = new Promise<void>((resolve) => {
+        stop = this.#node.subscribe(() => resolve());
+        this.#unsubscribe = resolve;
+      });
+      try {
+        if ((await isOfAnotherLog(this.#node, this.#place.index)) && this.isBehind) this.#restart();
+        return;
+      } catch (error) {
+        if (!isTemporary(error, 'election')) throw error;
+        await news;
+      } finally {
+        stop();
+      }
+    }
+  }
+
+  /** Tells the client of the gap, and goes back to the beginning of this log. */
+  #restart(): void {
     this.#place = { index: 0, ts: 0 };
     this.#send(encodeEvents([newLogGap]));
   }
