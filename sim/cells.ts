@@ -105,8 +105,7 @@ export class Cells {
       const { api, isRewritten } = world.machine(node);
       if (api === undefined || isRewritten) return undefined;
       const { service, timers } = api;
-      const http = apis.get(service) ?? this.#open(service, timers);
-      apis.set(service, http);
+      const http = apis.getOrInsertComputed(service, () => this.#open(service, timers));
       return { service, timers, http };
     };
   }

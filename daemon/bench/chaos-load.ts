@@ -244,8 +244,9 @@ export class ChaosLoad {
 
   /** `stop` doesn't abort requests in flight. They end with an answer or a timeout. */
   #http(endpoint: string): Http {
-    const http = this.#https.get(endpoint) ?? new Http({ endpoints: [endpoint], timeoutMs: httpMs, signal: new AbortController().signal });
-    this.#https.set(endpoint, http);
-    return http;
+    return this.#https.getOrInsertComputed(
+      endpoint,
+      () => new Http({ endpoints: [endpoint], timeoutMs: httpMs, signal: new AbortController().signal }),
+    );
   }
 }

@@ -63,9 +63,7 @@ function onChanged(keys: ReadonlySet<string>): void {
 }
 
 function arrivalsOf(key: string): Arrivals {
-  let arrived = arrivals.get(key);
-  if (arrived === undefined) arrivals.set(key, (arrived = { times: [], onArrival: () => {} }));
-  return arrived;
+  return arrivals.getOrInsertComputed(key, () => ({ times: [], onArrival: () => {} }));
 }
 
 async function carryOut(order: Order): Promise<Answers[Order['type']]> {

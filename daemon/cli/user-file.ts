@@ -39,14 +39,10 @@ export async function bytesWithin(pieces: AsyncIterable<Uint8Array>, name: strin
 }
 
 async function bytesAt(path: string, maxBytes: number): Promise<Buffer> {
-  const file = await open(path);
-  try {
-    if ((await file.stat()).size > maxBytes) throw tooLarge(path, maxBytes);
-    // A pipe has no size.
-    return await bytesWithin(file.createReadStream({ autoClose: false }), path, maxBytes);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path);
+  if ((await file.stat()).size > maxBytes) throw tooLarge(path, maxBytes);
+  // A pipe has no size.
+  return await bytesWithin(file.createReadStream({ autoClose: false }), path, maxBytes);
 }
 
 /** Reads a file, or stdin for `-`. @throws CliError if it is too large, or with `next` if it can't be read. */

@@ -169,7 +169,7 @@ async function exportTo(
   path: string,
   parts: AsyncIterable<unknown>,
 ): Promise<{ readonly from: number; readonly to: number; readonly erased: boolean }> {
-  const file = await open(path, 'wx', 0o600).catch((error: unknown) => {
+  await using file = await open(path, 'wx', 0o600).catch((error: unknown) => {
     throw codeOf(error) === 'EEXIST' ? alreadyExists(path) : error;
   });
   try {
@@ -190,8 +190,6 @@ async function exportTo(
   } catch (error) {
     await rm(path);
     throw error;
-  } finally {
-    await file.close();
   }
 }
 

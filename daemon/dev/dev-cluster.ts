@@ -326,7 +326,7 @@ export class DevCluster {
   async #spawn(name: string, { startFlags, variables }: DevRecord, executable = this.#executable): Promise<number> {
     const dataDir = join(this.#directory, name);
     await makeDirectory(dataDir, 0o700);
-    const log = await open(this.#logPath(name), 'a');
+    await using log = await open(this.#logPath(name), 'a');
     try {
       const args = [
         executable,
@@ -351,8 +351,6 @@ export class DevCluster {
       return child.pid ?? 0;
     } catch (error) {
       throw new CliError(exitCodes.error, `cannot start ${name}: ${messageOf(error)}`);
-    } finally {
-      await log.close();
     }
   }
 

@@ -50,22 +50,18 @@ export class Background {
     const installation = await presentInstallation(executable);
     const env = { ...given, [logVariable]: this.log };
     limitLog(this.log);
-    const log = await open(this.log, 'a', 0o600);
-    try {
-      this.#logStart = (await log.stat()).size;
-      const child = spawn(process.execPath, [executable, ...args], { cwd, env, detached: true, stdio: ['ignore', log.fd, log.fd] });
-      child.once('exit', (code) => (this.#exitCode = code ?? undefined));
-      await once(child, 'spawn');
-      child.unref();
-      const pid = defined(child.pid, 'a process that has started has a pid');
-      await writeRecord(this.#record, { pid, start: startOf(pid), installation }).catch((error: unknown) => {
-        // No command could find it again.
-        child.kill('SIGKILL');
-        throw error;
-      });
-    } finally {
-      await log.close();
-    }
+    await using log = await open(this.log, 'a', 0o600);
+    this.#logStart = (await log.stat()).size;
+    const child = spawn(process.execPath, [executable, ...args], { cwd, env, detached: true, stdio: ['ignore', log.fd, log.fd] });
+    child.once('exit', (code) => (this.#exitCode = code ?? undefined));
+    await once(child, 'spawn');
+    child.unref();
+    const pid = defined(child.pid, 'a process that has started has a pid');
+    await writeRecord(this.#record, { pid, start: startOf(pid), installation }).catch((error: unknown) => {
+      // No command could find it again.
+      child.kill('SIGKILL');
+      throw error;
+    });
   }
 
   /** Returns false if it wasn't running. The program ends itself by force if it can't stop in time. */

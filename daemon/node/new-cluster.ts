@@ -93,9 +93,9 @@ const sampledTasks = 1000;
 
 /** A cluster of `dev up` has the founders' token too, but doesn't ask for it. */
 function hadTokens({ header: { askedTokens }, state: { tokens, tasks } }: Awaited<ReturnType<typeof loadFile>>): boolean {
-  if (askedTokens !== undefined) return askedTokens || [...tokens.all()].some(({ id }) => id !== 'admin');
+  if (askedTokens !== undefined) return askedTokens || tokens.all().some(({ id }) => id !== 'admin');
   // The file of an earlier release doesn't say. But only a node that asks for tokens notes which one gave a command.
-  if ([...tokens.all()].some(({ creator, machine }) => (creator ?? machine) !== undefined)) return true;
+  if (tokens.all().some(({ creator, machine }) => (creator ?? machine) !== undefined)) return true;
   const { items } = tasks.list({ state: undefined, type: undefined, agent: undefined }, 0, sampledTasks);
   return items.some(({ history }) => history.some(({ by }) => by !== undefined));
 }

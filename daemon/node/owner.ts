@@ -76,16 +76,12 @@ export async function giveToOwner(dataDir: string, foreign: ReadonlySet<string> 
 }
 
 async function giveContents(path: string, owner: Stats, foreign: ReadonlySet<string>, mayBeLink: boolean): Promise<void> {
-  const directory = await open(path, constants.O_DIRECTORY | (mayBeLink ? 0 : constants.O_NOFOLLOW));
-  try {
-    if (mayBeLink && !isOpenTo(owner, await directory.stat())) return;
-    // On Linux this names the open directory, even if the owner puts a link in its place meanwhile.
-    const pinned = `/proc/self/fd/${directory.fd}`;
-    const base = (await isThere(pinned)) ? pinned : path;
-    for (const name of await readdir(base)) await give(join(base, name), owner, foreign);
-  } finally {
-    await directory.close();
-  }
+  await using directory = await open(path, constants.O_DIRECTORY | (mayBeLink ? 0 : constants.O_NOFOLLOW));
+  if (mayBeLink && !isOpenTo(owner, await directory.stat())) return;
+  // On Linux this names the open directory, even if the owner puts a link in its place meanwhile.
+  const pinned = `/proc/self/fd/${directory.fd}`;
+  const base = (await isThere(pinned)) ? pinned : path;
+  for (const name of await readdir(base)) await give(join(base, name), owner, foreign);
 }
 
 async function give(path: string, owner: Stats, foreign: ReadonlySet<string>): Promise<void> {

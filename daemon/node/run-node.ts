@@ -317,7 +317,7 @@ const restarts = new Map([
   ['damaged', 'the store is damaged'],
   ['heap_full', "the heap has no room for the leader's state beside this node's own"],
 ]);
-const isRestart = (reason: string | undefined): boolean => [...restarts.values()].some((each) => each === reason);
+const isRestart = (reason: string | undefined): boolean => restarts.values().some((each) => each === reason);
 const superseded = 'a promotion has ended this cluster';
 
 /** The end of a daemon's life, whatever causes it. Only the first cause counts. */

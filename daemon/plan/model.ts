@@ -21,9 +21,7 @@ export function levelsOf(spans: readonly Span[]): readonly Level[] {
   const groups = new Map<number, Span[]>();
   for (const span of spans.filter(({ load, meanMs }) => load > 0 && meanMs > 0 && meanMs < Infinity)) {
     const step = Math.round(2 * Math.log2(span.load));
-    const group = groups.get(step) ?? [];
-    groups.set(step, group);
-    group.push(span);
+    groups.getOrInsert(step, []).push(span);
   }
   return [...groups.values()].flatMap((group): Level[] => {
     const writes = group.reduce((sum, span) => sum + span.writes, 0);

@@ -96,7 +96,7 @@ export class GossipChecks {
       const later = held.find(({ replaced }) => replaced.has(name));
       // The node may have received a later write of the same writer that replaced this one, even if no node holds it
       // now.
-      const isOld = later !== undefined || [...this.#writes.values()].some((one) => one.writer === writer && one.replaced.has(name));
+      const isOld = later !== undefined || this.#writes.values().some((one) => one.writer === writer && one.replaced.has(name));
       const isLost = !isThere && !isOld && value !== 'removed';
       hold(!isLost, 'no-lost-update', () => `${name} of ${key} is lost, although no write replaced it`);
       hold(!isThere || later === undefined, 'no-revival', () => `${name} of ${key} is back, although ${later?.name} had replaced it`);

@@ -25,8 +25,6 @@ export class LightSignatures {
   }
 
   #secretOf(node: NodeId): number {
-    let secret = this.#secrets.get(node);
-    if (secret === undefined) this.#secrets.set(node, (secret = Math.imul(this.#secrets.size + 1, 0x5bd1e995)));
-    return secret;
+    return this.#secrets.getOrInsertComputed(node, () => Math.imul(this.#secrets.size + 1, 0x5bd1e995));
   }
 }

@@ -92,7 +92,7 @@ export class VoteChecker implements Approvals {
     // This checker lacks the proposals that an attacker has changed on their way.
     if (members.some(({ nodeId }) => this.#isAttacker(nodeId))) return;
     if (votes.succession({ kind: proposal.kind, subject: item.subject, payload }).state !== 'rejected') return;
-    const isTrue = [...this.votes.values()].some((vote) => hasWinner(vote) && changeKey(vote.proposal) === changeKey(proposal));
+    const isTrue = this.votes.values().some((vote) => hasWinner(vote) && changeKey(vote.proposal) === changeKey(proposal));
     hold(isTrue, 'wanted-changes-get-votes', () => `${node} takes ${item.subject} for rejected, but no vote on it had a winner`);
   }
 
@@ -120,8 +120,7 @@ export class VoteChecker implements Approvals {
     this.#lastChange = vote;
     if (proposal.options[outcome[0] ?? -1] !== approval) return;
     // A person may void an approved addition by a renewal (docs/decisions/0023). No simulated client does.
-    const successor = this.#successors.get(proposal.epoch) ?? changeKey(proposal);
-    this.#successors.set(proposal.epoch, successor);
+    const successor = this.#successors.getOrInsertComputed(proposal.epoch, () => changeKey(proposal));
     hold(successor === changeKey(proposal), 'one-successor', () => `vote ${id} approves a second change in epoch ${proposal.epoch}`);
   }
 

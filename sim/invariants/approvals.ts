@@ -58,8 +58,7 @@ export class CertifiedOnly implements Invariant {
     if (!result.ok || result.value.kind !== 'decision') return;
     hold(this.#isApproved(entry), this.name, () => `${id} applies an unapproved command at index ${entry.index}`);
     const proposal = proposalOf(entry) ?? '';
-    const place = this.#places.get(proposal) ?? result.value.index;
-    this.#places.set(proposal, place);
+    const place = this.#places.getOrInsert(proposal, result.value.index);
     hold(
       place === result.value.index,
       this.name,

@@ -105,8 +105,6 @@ export class LocksGoInOrder implements Invariant {
   }
 
   #lineOf(name: string): Line {
-    const line = this.#lines.get(name) ?? { slots: 0, places: [], highestFence: 0 };
-    this.#lines.set(name, line);
-    return line;
+    return this.#lines.getOrInsertComputed(name, () => ({ slots: 0, places: [], highestFence: 0 }));
   }
 }

@@ -95,7 +95,7 @@ export class ReadsAreConfirmed implements Invariant {
 
   onRead({ consistency, key, beganUs }: KeyRead): void {
     if (consistency !== 'linearizable') return;
-    const isConfirmed = [...this.#confirmedUs.keys()].some((leader) => this.isConfirmed(leader, beganUs));
+    const isConfirmed = this.#confirmedUs.keys().some((leader) => this.isConfirmed(leader, beganUs));
     hold(isConfirmed, this.name, () => `${key} was read, although no quorum has confirmed a leader since the read began`);
   }
 

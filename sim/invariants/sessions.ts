@@ -107,8 +107,7 @@ export class SessionsEnd implements Invariant {
     for (const key of this.#keys) {
       const { version = 0, ttlMs } = state.keys.get(key) ?? {};
       if (ttlMs === undefined) continue;
-      const seenUs = this.#seenUs.get(version) ?? nowUs;
-      this.#seenUs.set(version, seenUs);
+      const seenUs = this.#seenUs.getOrInsert(version, nowUs);
       const lateUs = nowUs - Math.max(seenUs + 1000 * ttlMs, this.#promises.promisedUntilUs(version));
       const isLate = lateUs > graceUs && this.#ports.isCalmSince(nowUs - graceUs - 1000 * ttlMs);
       hold(!isLate, this.name, () => `version ${version} of ${key} is still there ${Math.ceil(lateUs / 1000)} ms after its time`);

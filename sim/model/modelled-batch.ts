@@ -7,7 +7,7 @@ import type { Sums } from './task-cost.ts';
 const amountOf = (sums: Sums, unit: string): number =>
   [...sums].reduce((sum, [name, amount]) => (name.toLowerCase() === unit.toLowerCase() ? sum + amount : sum), 0);
 
-const names = (sums: Sums, unit: string): boolean => [...sums.keys()].some((name) => name.toLowerCase() === unit.toLowerCase());
+const names = (sums: Sums, unit: string): boolean => sums.keys().some((name) => name.toLowerCase() === unit.toLowerCase());
 
 const kindOf = ({ level, queued }: ModelledTask): string => `${level} ${queued.submission.type}`;
 
@@ -64,7 +64,7 @@ export class ModelledBatch {
 
   /** A row has succeeded by work of its own. */
   onSucceeded({ cost, isQuestion }: ModelledTask): void {
-    this.#hasUnknownCost ||= !isQuestion && [...this.limits.keys()].some((unit) => !names(cost.total, unit));
+    this.#hasUnknownCost ||= !isQuestion && this.limits.keys().some((unit) => !names(cost.total, unit));
   }
 
   /** Why the budget keeps this row or descendant from starting beside the held ones, if it does. */

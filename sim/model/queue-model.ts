@@ -103,15 +103,13 @@ export class QueueModel {
   #knownBreakers: readonly string[] = [];
 
   queue(name: string): ModelledQueue {
-    const queue = this.#queues.get(name) ?? {
+    return this.#queues.getOrInsertComputed(name, () => ({
       settings: defaultSettings,
       isPaused: false,
       rate: { sinceTs: 0, starts: [] },
       spent: { ts: 0, amounts: new Map() },
       streak: noStreak(),
-    };
-    this.#queues.set(name, queue);
-    return queue;
+    }));
   }
 
   /** The unfinished tasks of a queue in such a state. */

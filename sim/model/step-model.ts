@@ -98,7 +98,7 @@ export class StepState {
 
   get isOverBudget(): boolean {
     const { payer } = this;
-    return payer !== undefined && (payer.hasUnknownCost || [...payer.accounts.values()].some(({ limit, spent }) => spent >= limit));
+    return payer !== undefined && (payer.hasUnknownCost || payer.accounts.values().some(({ limit, spent }) => spent >= limit));
   }
 
   /** The clean-up tasks that it has saved, and not withdrawn. */

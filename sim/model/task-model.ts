@@ -75,7 +75,7 @@ export class TaskModel {
   }
 
   owesCleanUp({ stepState }: ModelledTask): boolean {
-    return [...this.queueModel.stepModel.owed.values()].some(({ parent }) => parent === stepState);
+    return this.queueModel.stepModel.owed.values().some(({ parent }) => parent === stepState);
   }
 
   /** Takes an accepted command, before `queueModel` does. */
@@ -142,8 +142,7 @@ export class TaskModel {
     this.#link(task);
     const id = task.queued.options.batch;
     if (id === undefined) return;
-    const batch = this.batches.get(id) ?? new ModelledBatch(id);
-    this.batches.set(id, batch);
+    const batch = this.batches.getOrInsertComputed(id, () => new ModelledBatch(id));
     task.batch = id;
     if (batch.rows.push(task) === 1 && command.op === 'SubmitRows') batch.setLimits(command.budget ?? {});
   }

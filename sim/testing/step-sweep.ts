@@ -30,8 +30,7 @@ export class StepSweep {
 
   /** The fault that is due at this moment of a step, until `onStruck`. */
   faultAt(moment: StepMoment, step: string): 'kill' | 'pause' | undefined {
-    const number = this.#numbers.get(step) ?? this.#numbers.size + 1;
-    this.#numbers.set(step, number);
+    const number = this.#numbers.getOrInsertComputed(step, () => this.#numbers.size + 1);
     if (moment !== this.#moment || this.#hit.has(step) || number > maxKilled) return undefined;
     return this.#target === 0 ? 'kill' : this.#target === number ? 'pause' : undefined;
   }

@@ -192,9 +192,7 @@ export class Trial {
 
   #knownStepsOf(id: string): Set<string> {
     const { rewinds, steps = [] } = this.world.steps.stepModel.of(id) ?? {};
-    const known = this.#knownSteps.get(`${rewinds} ${id}`) ?? new Set(steps.map(({ name }) => name));
-    this.#knownSteps.set(`${rewinds} ${id}`, known);
-    return known;
+    return this.#knownSteps.getOrInsertComputed(`${rewinds} ${id}`, () => new Set(steps.map(({ name }) => name)));
   }
 
   async #drive(): Promise<void> {
@@ -249,7 +247,7 @@ export class Trial {
     const skip = async (duration: Duration): Promise<void> => this.#clocks.skip(millisecondsOf(duration, maxSkipDays), () => sleep(lookMs));
     const isSettled = (): boolean => {
       this.#clocks.skipSleep();
-      return story.unfinished() === '' && [...this.#programs.values()].every(({ aimedUntilUs }) => aimedUntilUs < this.world.queue.nowUs);
+      return story.unfinished() === '' && this.#programs.values().every(({ aimedUntilUs }) => aimedUntilUs < this.world.queue.nowUs);
     };
     const settle = async (within?: Duration): Promise<void> => void (await this.#until(isSettled, within, () => 'the work did not end'));
     return {

@@ -250,16 +250,14 @@ export class RecordedWork {
   }
 
   #behaviourOf(agent: AgentId): AgentBehaviour {
-    const behaviour = this.behaviour.get(agent) ?? {
+    return this.behaviour.getOrInsertComputed(agent, () => ({
       types: new Set(),
       restsMs: [],
       hasRenewed: false,
       wasLate: false,
       mostHeld: 0,
       mostRunning: 0,
-    };
-    this.behaviour.set(agent, behaviour);
-    return behaviour;
+    }));
   }
 }
 

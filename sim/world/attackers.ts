@@ -84,13 +84,12 @@ export class Attackers {
   }
 
   begin(node: number, attackKind: AttackKind): void {
-    const attacker = this.#attackers.get(node) ?? {
+    const attacker = this.#attackers.getOrInsertComputed(node, () => ({
       attackKinds: new Set(),
       fields: new FieldLiar(this.#ports.random),
       oneIn: 2 ** this.#below(4),
       chosen: new Map(),
-    };
-    this.#attackers.set(node, attacker);
+    }));
     attacker.attackKinds.add(attackKind);
     if (attackKind !== 'attack' || this.#heard.has(node)) return;
     const heard: Uint8Array[] = [];

@@ -46,7 +46,7 @@ export class LineEffects {
 
   /** True if the scenario has faults, and none has happened. */
   get areAllIneffective(): boolean {
-    return this.#tallies.size > 0 && [...this.#tallies.values()].every(({ happened }) => happened === 0);
+    return this.#tallies.size > 0 && this.#tallies.values().every(({ happened }) => happened === 0);
   }
 
   /** In the order of the text. */

@@ -26,8 +26,7 @@ function signatureOf(publicKey: Uint8Array, message: Uint8Array): Uint8Array {
 const publicKeys = new Map<NodeId, Uint8Array>();
 
 export function simulatedSign(node: NodeId): Sign {
-  const publicKey = publicKeys.get(node) ?? defined(publicKeyOf(node), 'a node that votes has its key in its id');
-  publicKeys.set(node, publicKey);
+  const publicKey = publicKeys.getOrInsertComputed(node, () => defined(publicKeyOf(node), 'a node that votes has its key in its id'));
   return (message) => signatureOf(publicKey, message);
 }
 

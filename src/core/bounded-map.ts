@@ -5,6 +5,9 @@ import { AgingMap } from './aging-map.ts';
  * for all entries at once: 220 KB for an empty map of 10,000.
  */
 export class BoundedMap<K, V> extends AgingMap<K, V> {
+  /** These two would pass by `set`, and so by the limit. */
+  declare getOrInsert: never;
+  declare getOrInsertComputed: never;
   readonly #maxSize: number;
 
   constructor(maxSize: number) {

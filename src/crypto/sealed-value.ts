@@ -189,7 +189,7 @@ export async function openValue(
   for (const { node, sealed } of handed) {
     if (right.size === commits.length) break;
     // Two liars can find ids with one place, and then have the same share.
-    if ([...right.keys()].some((other) => placeOf(other) === placeOf(node))) continue;
+    if (right.keys().some((other) => placeOf(other) === placeOf(node))) continue;
     const share = await unseal(key, bytesOfText(sealed), handedContext(place, commitOf(value), node));
     if (share && isShareOf(commits, node, share)) right.set(node, share);
   }

@@ -207,7 +207,7 @@ export class LinkDetector implements Detector {
 
   /** True while a reachable node has yet to answer whether it reaches the peer. */
   #isAsking(peer: NodeId): boolean {
-    return [...this.#asked.values()].some((asked) => asked.peer === peer && this.state(asked.via) === 'up');
+    return this.#asked.values().some((asked) => asked.peer === peer && this.state(asked.via) === 'up');
   }
 
   /** Once for each loss, because silence follows a closed connection. */

@@ -12,8 +12,7 @@ export type StreamDigest = readonly Dot[];
 export function countersOf(have: StreamDigest): Map<NodeId, Map<number, number>> {
   const places = new Map<NodeId, Map<number, number>>();
   for (const { node, counter } of have) {
-    let boots = places.get(node);
-    if (boots === undefined) places.set(node, (boots = new Map()));
+    const boots = places.getOrInsertComputed(node, () => new Map());
     boots.set(bootOf(counter), counter);
   }
   return places;
@@ -124,11 +123,8 @@ export class Streams {
   }
 
   #stream(node: NodeId, boot: number): Stream {
-    let boots = this.#nodes.get(node);
-    if (boots === undefined) this.#nodes.set(node, (boots = new Map()));
-    let stream = boots.get(boot);
-    if (stream === undefined) boots.set(boot, (stream = { have: counterOf(boot, 0), keys: new KeysByCounter() }));
-    return stream;
+    const boots = this.#nodes.getOrInsertComputed(node, () => new Map());
+    return boots.getOrInsertComputed(boot, () => ({ have: counterOf(boot, 0), keys: new KeysByCounter() }));
   }
 
   #prune(node: NodeId): void {

@@ -111,8 +111,10 @@ export class FairTokens<Sender, Item extends Waiting<Sender> & { readonly token:
   }
 
   add(item: Item): void {
-    const line = this.#lines.get(item.token) ?? { items: new FairQueue<Sender, Item>(Infinity, Infinity), credit: bytesPerTurn };
-    this.#lines.set(item.token, line);
+    const line = this.#lines.getOrInsertComputed(item.token, () => ({
+      items: new FairQueue<Sender, Item>(Infinity, Infinity),
+      credit: bytesPerTurn,
+    }));
     line.items.add(item);
   }
 

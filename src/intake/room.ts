@@ -35,8 +35,7 @@ export class Room<Sender> {
 
   /** Counts an item that is already there, even if it doesn't fit. */
   add(sender: Sender, bytes: number, items = 1): void {
-    let taken = this.#taken.get(sender);
-    if (taken === undefined) this.#taken.set(sender, (taken = { items: 0, bytes: 0 }));
+    const taken = this.#taken.getOrInsertComputed(sender, () => ({ items: 0, bytes: 0 }));
     this.#change(taken, items, bytes);
   }
 

@@ -49,8 +49,9 @@ const schemas = new Map<McpTool, z.core.JSONSchema.BaseSchema>();
 /** A tool as `tools/list` shows it. */
 export function toolView(each: McpTool, usesHandles: boolean): Readonly<Record<string, unknown>> {
   const { name, description, effect, needsAgent } = each;
-  const schema = schemas.get(each) ?? z.toJSONSchema(each.input, { io: 'input', override: ({ jsonSchema }) => shorten(jsonSchema) });
-  schemas.set(each, schema);
+  const schema = schemas.getOrInsertComputed(each, () =>
+    z.toJSONSchema(each.input, { io: 'input', override: ({ jsonSchema }) => shorten(jsonSchema) }),
+  );
   const hasMe = usesHandles && each !== joinTool;
   const required = [...(schema.required ?? []), ...(hasMe && needsAgent === true ? ['me'] : [])];
   const properties = { ...schema.properties, ...(hasMe ? { me: { type: 'string' } } : {}) };

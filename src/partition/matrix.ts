@@ -140,7 +140,7 @@ export class Matrix {
   }
 
   hasFlapping(nowMs: number): boolean {
-    return [...this.#losses.values()].some((times) => times.length === flapLosses && nowMs - (times[0] ?? 0) <= flapWindowMs);
+    return this.#losses.values().some((times) => times.length === flapLosses && nowMs - (times[0] ?? 0) <= flapWindowMs);
   }
 
   /**

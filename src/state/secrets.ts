@@ -117,7 +117,7 @@ export class Secrets {
     return secret === undefined || isPlain(secret) ? undefined : secret;
   }
 
-  all(): Iterable<Secret> {
+  all(): IteratorObject<Secret> {
     return this.#byName.values();
   }
 

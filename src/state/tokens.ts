@@ -89,7 +89,7 @@ export class Tokens {
   }
 
   /** In order of creation. */
-  all(): Iterable<Token> {
+  all(): IteratorObject<Token> {
     return this.#byId.values();
   }
 

@@ -196,12 +196,8 @@ async function readAligned(file: FileHandle, offset: number, length: number): Pr
 }
 
 async function withFile<T>(path: string, flags: string | number, use: (file: FileHandle) => Promise<T>): Promise<T> {
-  const file = await open(path, flags, 0o600);
-  try {
-    return await use(file);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path, flags, 0o600);
+  return await use(file);
 }
 
 /** Pauses between attempts to read the same bytes. */

@@ -80,12 +80,8 @@ export async function filesOf(directory: string, part: string): Promise<readonly
 
 async function rebuild(from: string, to: string): Promise<void> {
   const changes = await intactChanges(from);
-  const db = await openLevel(to, { createIfMissing: true });
-  try {
-    for (const { key, value } of changes) if (value !== undefined) await db.put(key, value);
-  } finally {
-    await db.close();
-  }
+  await using db = await openLevel(to, { createIfMissing: true });
+  for (const { key, value } of changes) if (value !== undefined) await db.put(key, value);
 }
 
 async function checkRoomFor(directory: string, names: readonly string[], place: string): Promise<void> {

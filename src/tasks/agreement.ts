@@ -33,7 +33,7 @@ export function largestAgreementOf(race: Task): readonly RunnerAnswer[] {
     const group = groups.get(compared) ?? [];
     if (group.every(({ agent }) => agent !== answer.agent)) groups.set(compared, [...group, answer]);
   }
-  return [...groups.values()].reduce((largest, group) => (group.length > largest.length ? group : largest), []);
+  return groups.values().reduce((largest, group) => (group.length > largest.length ? group : largest), []);
 }
 
 /**

@@ -106,7 +106,7 @@ export function checkChildCost({ version, tasks }: TaskApplyContext, child: Stor
 export function settleUsage(context: TaskApplyContext, task: StoredTask): void {
   const usage = task.extras?.usage;
   if (usage?.isLast !== true) charge(context, task, ({ unit, reserve }) => reserve - amountOf(context, usage?.amounts, unit));
-  else if (context.version >= versionWith.unreportedUnits && [...usage.amounts.values()].some((amount) => amount > 0))
+  else if (context.version >= versionWith.unreportedUnits && usage.amounts.values().some((amount) => amount > 0))
     charge(context, task, ({ unit, reserve }) => (hasUnit(usage.amounts, unit) ? 0 : reserve));
 }
 

@@ -189,8 +189,7 @@ export class Workers {
       isMeantFor(this.#facts.work, requires, worker.agent) &&
       mayWorkIn(this.#facts.work, swarm, worker.agent) &&
       stays?.(worker) !== false;
-    const crowd = this.#crowds.get(name) ?? { members: this.#membersOf(requires, swarm, admit), pools: new Map() };
-    this.#crowds.set(name, crowd);
+    const crowd = this.#crowds.getOrInsertComputed(name, () => ({ members: this.#membersOf(requires, swarm, admit), pools: new Map() }));
     return [type, undefined].flatMap((each) => this.#poolOf(crowd, each, strategy, stays) ?? []);
   }
 
@@ -267,8 +266,7 @@ export class Workers {
     if (!mayBeChange && !(isOpenPrompt(task) && workerKindOf(agent) === 'command')) return true;
     if (this.#hasNamed(agent, group) || namedAgentOf(task) === agent.id) return true;
     const name = `${source?.repository} ${source?.hadWorkers} ${group.signature}`;
-    const unsuited = this.#unsuited.get(name) ?? unsuitedKindsFor(work, task, this.#allTakersFor(group));
-    this.#unsuited.set(name, unsuited);
+    const unsuited = this.#unsuited.getOrInsertComputed(name, () => unsuitedKindsFor(work, task, this.#allTakersFor(group)));
     return !unsuited.has(workerKindOf(agent));
   }
 

@@ -26,9 +26,7 @@ export class LinkCertificates {
   }
 
   static of(privateKey: Ed25519PrivateKey): LinkCertificates {
-    const certificates = LinkCertificates.#byKey.get(privateKey) ?? new LinkCertificates(privateKey);
-    LinkCertificates.#byKey.set(privateKey, certificates);
-    return certificates;
+    return LinkCertificates.#byKey.getOrInsertComputed(privateKey, () => new LinkCertificates(privateKey));
   }
 
   /** The context for a new connection, on either side. */

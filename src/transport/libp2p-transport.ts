@@ -291,8 +291,7 @@ export class PeerTransport {
   /** The owner's handlers behind the link's faults and delay. */
   #handlersOf(peer: NodeId): TransportHandlers {
     const { handlers } = this.#init;
-    const line = this.#lines.get(peer) ?? new DelayLine();
-    this.#lines.set(peer, line);
+    const line = this.#lines.getOrInsertComputed(peer, () => new DelayLine());
     const delayMs = (): number => this.#delayOf(peer);
     const isDirect = (): boolean => line.isEmpty && delayMs() === 0;
     return {

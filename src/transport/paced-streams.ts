@@ -27,8 +27,7 @@ export class PacedStreams {
   }
 
   async *#read(peer: string, stream: Stream): AsyncGenerator<Uint8Array> {
-    const budget = this.#budgets.get(peer) ?? new TokenBucket(peerMs, performance.now());
-    this.#budgets.set(peer, budget);
+    const budget = this.#budgets.getOrInsertComputed(peer, () => new TokenBucket(peerMs, performance.now()));
     const reader = { wake: (): void => {} };
     const backlog = new Backlog(stream, () => reader.wake());
     for (const event of ['close', 'remoteCloseWrite'] as const) stream.addEventListener(event, () => reader.wake());

@@ -50,8 +50,7 @@ export class Bundler {
     const { kind, options, minSupport, timeoutMs, validMs, by } = request;
     // A bundle counts towards the share of one token.
     const terms = JSON.stringify([kind, options, minSupport, timeoutMs, validMs, by]);
-    const waiting = this.#waiting.get(terms) ?? [];
-    this.#waiting.set(terms, waiting);
+    const waiting = this.#waiting.getOrInsert(terms, []);
     waiting.push({ request, done });
     if (waiting.length === proposalLimits.items) return this.#close(terms);
     if (waiting.length === 1) defer(() => this.#close(terms, waiting), gatherMs(this.#underWay));

@@ -38,7 +38,7 @@ export class CertificateQuota {
    */
   takeExcess(): ProposalId | undefined {
     if (Math.round(this.#bytes) <= maxBytes) return undefined;
-    const fullest = [...this.#shares.values()].reduce((most, share) => (share.bytes > most.bytes ? share : most));
+    const fullest = this.#shares.values().reduce((most, share) => (share.bytes > most.bytes ? share : most));
     const [id, size] = defined(fullest.sizes.entries().next().value, 'a quota that is exceeded has a certificate');
     fullest.sizes.delete(id);
     fullest.bytes -= size;

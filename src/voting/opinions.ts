@@ -131,7 +131,7 @@ export class Opinions {
   isLeftToMachines(about: Pick<Proposal, 'kind' | 'options'>): boolean {
     const { members } = this.#parts.trust.configuration;
     if (!this.approves(about) || isSuccession(about.kind) || this.#policies.size < members.length - 1) return false;
-    return [...this.#policies.values()].every((kinds) => isApprovedBy(kinds, about.kind));
+    return this.#policies.values().every((kinds) => isApprovedBy(kinds, about.kind));
   }
 
   /** True if the policies of enough members approve the vote, as far as this node knows. Then no person is needed. */

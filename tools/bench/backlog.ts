@@ -52,22 +52,18 @@ export function benchBacklog({ tasks, rounds }: BacklogFlags, { executable, inte
 
 /** Returns the id of the last task. */
 async function fill(endpoints: readonly string[], count: number, signal: AbortSignal): Promise<string> {
-  const client = createClient({ endpoints, timeoutMs: 60_000 });
+  await using client = createClient({ endpoints, timeoutMs: 60_000 });
   let newest = '';
-  try {
-    await client.queues.set('default', { maxWaiting: count });
-    for (let from = 0; from < count; from += bulk) {
-      const payloads = Array.from({ length: Math.min(bulk, count - from) }, (_, k) => String(from + k).padEnd(payloadBytes, 'x'));
-      const answers = await client.tasks.submitAll(
-        payloads.map((payload) => ({ type: 'backlog', payload })),
-        { signal },
-      );
-      newest = answers.at(-1)?.id ?? newest;
-    }
-    return newest;
-  } finally {
-    client.close();
+  await client.queues.set('default', { maxWaiting: count });
+  for (let from = 0; from < count; from += bulk) {
+    const payloads = Array.from({ length: Math.min(bulk, count - from) }, (_, k) => String(from + k).padEnd(payloadBytes, 'x'));
+    const answers = await client.tasks.submitAll(
+      payloads.map((payload) => ({ type: 'backlog', payload })),
+      { signal },
+    );
+    newest = answers.at(-1)?.id ?? newest;
   }
+  return newest;
 }
 
 const residentMB = async (endpoint: string): Promise<number> =>

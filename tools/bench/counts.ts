@@ -194,15 +194,11 @@ async function withSubjects<T>(
 
 /** Waits until a new cluster has a leader, and returns its URL. */
 async function leaderOf(endpoints: readonly string[], signal: AbortSignal): Promise<string | undefined> {
-  const client = createClient({ endpoints });
-  try {
-    for (let tries = 0; tries < 600 && !signal.aborted; tries++) {
-      const status = await client.status().catch(() => undefined);
-      if (status?.leader) return status.leader.http;
-      await pause(100, signal);
-    }
-    throw signal.aborted ? interrupted() : new CliError(exitCodes.error, 'the new cluster has elected no leader');
-  } finally {
-    client.close();
+  await using client = createClient({ endpoints });
+  for (let tries = 0; tries < 600 && !signal.aborted; tries++) {
+    const status = await client.status().catch(() => undefined);
+    if (status?.leader) return status.leader.http;
+    await pause(100, signal);
   }
+  throw signal.aborted ? interrupted() : new CliError(exitCodes.error, 'the new cluster has elected no leader');
 }

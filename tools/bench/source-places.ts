@@ -5,8 +5,7 @@ import { SourceMap } from 'node:module';
 export function sourcePlaces(): (url: string, offset: number) => string {
   const scripts = new Map<string, (offset: number) => string>();
   return (url, offset) => {
-    const placeOf = scripts.get(url) ?? placesIn(url);
-    scripts.set(url, placeOf);
+    const placeOf = scripts.getOrInsertComputed(url, () => placesIn(url));
     return placeOf(offset).replace(/^.*node_modules\/|^(\.\.\/)+/, '');
   };
 }

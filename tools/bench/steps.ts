@@ -32,34 +32,30 @@ const [settleMs, idleMs] = [15_000, 15_000];
 /** Measures steps beside plain tasks in alternation, and then the cost of sleeping tasks. */
 export function benchSteps({ steps, sleepers, rounds }: StepsFlags, { executable, interrupt }: Context): Promise<StepsFigures> {
   return withOwnCluster(executable, 3, async (endpoints, { dev }) => {
-    const client = createClient({ endpoints, timeoutMs: 60_000 });
-    try {
-      await client.queues.set('default', { maxWaiting: 1_000_000 });
-      const commitsPerStep = await commitsOfStep(client, interrupt);
-      const rates: (readonly [number, number])[] = [];
-      // The first round warms up.
-      for (let round = 0; round <= rounds; round++)
-        rates.push([
-          await rateOf(client, steps, () => Promise.resolve(), interrupt),
-          stepsPerTask * (await rateOf(client, steps / stepsPerTask, stepping(stepsPerTask), interrupt)),
-        ]);
-      const medianOf = (which: 0 | 1): number => Math.round(median(rates.slice(1).map((pair) => pair[which])));
-      const without = await idlePercentOf(endpoints, interrupt);
-      await rateOf(client, sleepers, (_, { sleep }) => sleep('nap', '1d'), interrupt);
-      const idlePercent = [without, await idlePercentOf(endpoints, interrupt)] as const;
-      for (const verb of ['kill', 'restart']) for (const node of ['1', '2', '3']) await dev(verb, node);
-      const sleepersAfterRestart = await waitingOnceServed(client, interrupt);
-      return {
-        bench: 'steps',
-        commitsPerStep,
-        stepsPerSecond: medianOf(1),
-        tasksPerSecond: medianOf(0),
-        idlePercent,
-        sleepersAfterRestart,
-      };
-    } finally {
-      client.close();
-    }
+    await using client = createClient({ endpoints, timeoutMs: 60_000 });
+    await client.queues.set('default', { maxWaiting: 1_000_000 });
+    const commitsPerStep = await commitsOfStep(client, interrupt);
+    const rates: (readonly [number, number])[] = [];
+    // The first round warms up.
+    for (let round = 0; round <= rounds; round++)
+      rates.push([
+        await rateOf(client, steps, () => Promise.resolve(), interrupt),
+        stepsPerTask * (await rateOf(client, steps / stepsPerTask, stepping(stepsPerTask), interrupt)),
+      ]);
+    const medianOf = (which: 0 | 1): number => Math.round(median(rates.slice(1).map((pair) => pair[which])));
+    const without = await idlePercentOf(endpoints, interrupt);
+    await rateOf(client, sleepers, (_, { sleep }) => sleep('nap', '1d'), interrupt);
+    const idlePercent = [without, await idlePercentOf(endpoints, interrupt)] as const;
+    for (const verb of ['kill', 'restart']) for (const node of ['1', '2', '3']) await dev(verb, node);
+    const sleepersAfterRestart = await waitingOnceServed(client, interrupt);
+    return {
+      bench: 'steps',
+      commitsPerStep,
+      stepsPerSecond: medianOf(1),
+      tasksPerSecond: medianOf(0),
+      idlePercent,
+      sleepersAfterRestart,
+    };
   });
 }
 

@@ -112,11 +112,7 @@ export class ClusterGraph {
 
   violationIn(state: ClusterState): string | undefined {
     const key = `${state.nodes.map((node) => this.nodes.viewOf(node)).join()} ${state.past}`;
-    let verdict = this.#verdicts.get(key);
-    if (verdict === undefined) {
-      verdict = violationIn(this.viewsOf(state), this.#pasts.at(state.past)) ?? '';
-      this.#verdicts.set(key, verdict);
-    }
+    const verdict = this.#verdicts.getOrInsertComputed(key, () => violationIn(this.viewsOf(state), this.#pasts.at(state.past)) ?? '');
     return verdict === '' ? undefined : verdict;
   }
 

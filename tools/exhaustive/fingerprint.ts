@@ -103,9 +103,7 @@ export class Fingerprints<Root extends object> {
 
   #codeOfBytes(bytes: Uint8Array): number {
     const text = String.fromCharCode(...bytes);
-    const code = this.#bytes.get(text) ?? this.#add({ kind: 'bytes', bytes: bytes.slice() });
-    this.#bytes.set(text, code);
-    return code;
+    return this.#bytes.getOrInsertComputed(text, () => this.#add({ kind: 'bytes', bytes: bytes.slice() }));
   }
 
   #newAtom(value: unknown): number {

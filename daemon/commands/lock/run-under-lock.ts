@@ -48,19 +48,15 @@ export async function runUnderLock(given: LockedRun, session: Session): Promise<
     });
     return locked.run(signal);
   };
-  const client = createClient({ endpoints, token, tls, learnVoters, memory, timeoutMs });
+  await using client = createClient({ endpoints, token, tls, learnVoters, memory, timeoutMs });
   const held = client.tickets.hold(name, { ...options, signal: waiting.signal }, run, wrapperOf(given, session));
-  try {
-    return await forPeople(
-      held.catch((error: unknown) => {
-        if (busyCode !== undefined && failedWith(error, 'lock_busy')) return busyCode;
-        if (error instanceof SetupError) throw new CliError(exitCodes.error, error.message, error.next);
-        throw failedWith(error, 'aborted') ? interrupted() : error;
-      }),
-    );
-  } finally {
-    client.close();
-  }
+  return await forPeople(
+    held.catch((error: unknown) => {
+      if (busyCode !== undefined && failedWith(error, 'lock_busy')) return busyCode;
+      if (error instanceof SetupError) throw new CliError(exitCodes.error, error.message, error.next);
+      throw failedWith(error, 'aborted') ? interrupted() : error;
+    }),
+  );
 }
 
 /** Lets the watchdog end the command and return the ticket if this process can't. */

@@ -63,7 +63,7 @@ const nodeText = ({ id, type, state, agent, title }: Node): string =>
  */
 function branches(root: Node, nodes: readonly Node[], outward: readonly Edge[], limit: number): string[] {
   const children = new Map<string | undefined, Node[]>();
-  for (const node of nodes) children.set(node.via, [...(children.get(node.via) ?? []), node]);
+  for (const node of nodes) children.getOrInsert(node.via, []).push(node);
   const drawn = new Map(nodes.slice(0, limit).map((node) => [node.id, node]));
   const withAllBelow = (tops: readonly Node[]): readonly Node[] => {
     const all = [...tops];

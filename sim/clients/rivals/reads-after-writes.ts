@@ -39,7 +39,7 @@ export class ReadsAfterWrites {
       below(3) === 0 ? client.kv.txn([{ key, value, ifVersion }], options) : client.kv.put(key, value, { ...options, ifVersion }),
     );
     if (!(written instanceof QuorateError)) {
-      const missed = [...this.#versions.values()].find((each) => each !== null && each > (ifVersion ?? Infinity) && each < written.version);
+      const missed = this.#versions.values().find((each) => each !== null && each > (ifVersion ?? Infinity) && each < written.version);
       hold(missed === undefined, 'linearizable', () => `${value} was written over version ${missed}, although it asked for ${ifVersion}`);
       this.#note(value, written.version);
     } else if (written.isDefinite) this.#note(value, null);

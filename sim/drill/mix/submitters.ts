@@ -59,8 +59,7 @@ export class Submitters {
 
   #submitRows(id: TaskId, known: StoredBatch | undefined): void {
     const mix = this.#mix;
-    const model = this.#models.get(id) ?? mix.drawTask(id);
-    this.#models.set(id, model);
+    const model = this.#models.getOrInsertComputed(id, () => mix.drawTask(id));
     const { submitted = 0, closings = 0 } = known ?? {};
     const plain = rowsLike(model, submitted + Number(mix.oneIn(20)), 1 + mix.below(3), closings);
     const places = [...plain.rows.keys()].filter(() => mix.option('reuse', true, 3));

@@ -50,7 +50,7 @@ export class RemovalsAreDue implements WorkInvariant {
       firstFlaw(isIdleTick ? unneeded : [], (task) =>
         unless(!this.#isOverdue(task, state) && !this.#areTooMany(task, free, state), () => `no Tick removes ${task.id}`),
       ) ??
-      unless(!isIdleTick || !hasManyBatches || [...batches.values()].every(({ isBusy }) => isBusy), () => 'no Tick removes a batch')
+      unless(!isIdleTick || !hasManyBatches || batches.values().every(({ isBusy }) => isBusy), () => 'no Tick removes a batch')
     );
   }
 

@@ -74,8 +74,7 @@ function spanOf({ attempts, possibleMs }: Epoch, { payload }: GuardedAction, fai
   const last = attempts.get(payload);
   if (last?.refusedMs !== undefined) return [last.refusedMs + retryMs, last.refusedMs + retryMs];
   if (last !== undefined) return [last.atMs + firstPauseMs, last.atMs + pauseMs(failed + 1)];
-  const dueMs = possibleMs.get(payload) ?? nowMs + pauseMs(failed);
-  possibleMs.set(payload, dueMs);
+  const dueMs = possibleMs.getOrInsertComputed(payload, () => nowMs + pauseMs(failed));
   return [dueMs, dueMs];
 }
 

@@ -57,8 +57,7 @@ export class DeliveriesModel {
     if (appliedIndex < raft.appliedIndex || isInstalling || requests.suspended !== undefined) return;
     for (const { id: task, via, fence } of state.tasks.held()) {
       if (via !== id || this.#handed.has(fence)) continue;
-      const dueMs = this.#requeueMs.get(fence) ?? nowMs + returnMs;
-      this.#requeueMs.set(fence, dueMs);
+      const dueMs = this.#requeueMs.getOrInsertComputed(fence, () => nowMs + returnMs);
       this.#hold(nowMs < dueMs, () => `doesn't requeue ${task}, which has reached no agent`);
     }
   }

@@ -73,7 +73,7 @@ export class RowChecker {
   }
 
   #spent(state: Pick<ClusterState, 'tasks'>): number {
-    return [...this.#states.keys()].reduce((sum, id) => sum + this.#costOf(id, state), 0);
+    return this.#states.keys().reduce((sum, id) => sum + this.#costOf(id, state), 0);
   }
 
   /** docs/decisions/0074-a-budget-for-a-batch.md */

@@ -52,7 +52,7 @@ export function onlyAbleAgents(): WorkInvariant {
       const needs = to === undefined || isName ? terms : { ...terms, requires: [...terms.requires, to] };
       if (!isAble(agent, needs)) return `it requires ${needs.requires.join(' and ')}, in ${needs.swarm ?? 'any swarm'}`;
       if (isName) passedTo.delete(id);
-      const named = [...agents.values()].find(({ registration }) => to === `agent:${registration.agent}`);
+      const named = agents.values().find(({ registration }) => to === `agent:${registration.agent}`);
       if (named?.state !== 'up' || named === agent || !isAble(named, needs)) return undefined;
       if (ts < rests.of(named.registration).latestTs) return undefined;
       const { agent: name, role, group = '', capabilities } = named.registration;

@@ -65,7 +65,7 @@ export function reservationsEndInTime(): WorkInvariant {
     },
     afterCommand: ({ agents }, { ts }) =>
       firstFlaw(all.values(), ({ agent, path, generation, untilTs }) => {
-        const isThere = [...agents.values()].some((one) => one.generation === generation && one.state !== 'down');
+        const isThere = agents.values().some((one) => one.generation === generation && one.state !== 'down');
         if (!isThere) return `${agent} is lost, but holds ${path}`;
         return unless(!isTick || untilTs > ts, () => `${agent} holds ${path} beyond its time`);
       }),

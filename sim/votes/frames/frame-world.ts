@@ -22,9 +22,7 @@ const electorates = new Map<number, Electorate>();
 
 /** Keys are expensive to make, so all runs share them. */
 function electorateOf(n: number): Electorate {
-  const electorate = electorates.get(n) ?? new Electorate(n);
-  electorates.set(n, electorate);
-  return electorate;
+  return electorates.getOrInsertComputed(n, () => new Electorate(n));
 }
 
 const optionNames = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];

@@ -144,8 +144,7 @@ export class Forwarder {
 
   /** A request keeps its place while it waits for its token's turns, at both nodes. Others must not wait for it. */
   async #inLane(name: string, signal: AbortSignal, ask: () => Promise<unknown>): Promise<unknown> {
-    const own = this.#lanes.get(name) ?? { lane: new Lane(this.#ports, maxCalls / 2), open: 0 };
-    this.#lanes.set(name, own);
+    const own = this.#lanes.getOrInsertComputed(name, () => ({ lane: new Lane(this.#ports, maxCalls / 2), open: 0 }));
     own.open++;
     const hasEntered = await own.lane.enter(signal);
     try {
@@ -158,9 +157,7 @@ export class Forwarder {
   }
 
   #waitsAt(cell: number): Room<string | undefined> {
-    const room = this.#waits.get(cell) ?? new Room(maxWaits, Infinity);
-    this.#waits.set(cell, room);
-    return room;
+    return this.#waits.getOrInsertComputed(cell, () => new Room(maxWaits, Infinity));
   }
 
   #httpOf(cell: number): Http {

@@ -66,9 +66,7 @@ export function newEventsText(events: readonly ToldEvent[], wanted: readonly Tol
 const texts = new WeakMap<ToldEvent, Buffer>();
 
 function textOf(event: ToldEvent): Buffer {
-  const text = texts.get(event) ?? unpooled(Buffer.from(`event: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`));
-  texts.set(event, text);
-  return text;
+  return texts.getOrInsertComputed(event, () => unpooled(Buffer.from(`event: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`)));
 }
 
 /** For bytes that stay. A small buffer is a part of one of Node's slabs, and keeps all 8 KiB of it in memory. */

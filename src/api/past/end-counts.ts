@@ -84,9 +84,7 @@ export class EndCounts {
 }
 
 function sumsAt<Key>(all: Map<Key, Sums>, key: Key): Sums {
-  const sums = all.get(key) ?? new Sums();
-  all.set(key, sums);
-  return sums;
+  return all.getOrInsertComputed(key, () => new Sums());
 }
 
 function keyOf(task: Task, by: string): string | undefined {

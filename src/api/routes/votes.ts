@@ -187,9 +187,9 @@ const documents = new WeakMap<object, CertificateDocument>();
 
 function documentOf(votes: VoteService, { certificate }: VoteView): CertificateDocument | undefined {
   if (certificate === undefined) return undefined;
-  const document = documents.get(certificate) ?? certificateDocument(certificate, votes.configurationOf(certificate.attestation.epoch));
-  documents.set(certificate, document);
-  return document;
+  return documents.getOrInsertComputed(certificate, () =>
+    certificateDocument(certificate, votes.configurationOf(certificate.attestation.epoch)),
+  );
 }
 
 function resultOf(item: DecidedItem | undefined): { readonly state: VoteState; readonly outcome?: string } {

@@ -25,9 +25,7 @@ const encoded = new WeakMap<WatchPage, Encoded<ViewOf<typeof watchAnswer>>>();
 
 function bytesOf(page: WatchPage, cluster: number): Encoded<ViewOf<typeof watchAnswer>> {
   const { reset, changes, mark, next } = page;
-  const bytes = encoded.get(page) ?? jsonBytes({ reset, changes, mark, cursor: cursorOf(cluster, next) });
-  encoded.set(page, bytes);
-  return bytes;
+  return encoded.getOrInsertComputed(page, () => jsonBytes({ reset, changes, mark, cursor: cursorOf(cluster, next) }));
 }
 
 /** The simulator has smaller `limits`. */

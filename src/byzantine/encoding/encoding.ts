@@ -83,9 +83,7 @@ const encodedProposals = new WeakMap<SignedProposal, Uint8Array>();
 
 /** Encodes a proposal with its signature, as it is sent and stored. */
 export function encodeSignedProposal(signed: SignedProposal): Uint8Array {
-  const bytes = encodedProposals.get(signed) ?? encode(signed, writeSignedProposal);
-  encodedProposals.set(signed, bytes);
-  return bytes;
+  return encodedProposals.getOrInsertComputed(signed, () => encode(signed, writeSignedProposal));
 }
 
 /**

@@ -12,8 +12,7 @@ const none = 255;
 const encoded = new WeakMap<Statement, Uint8Array>();
 
 export function writeStatement(writer: ByteWriter, statement: Statement): void {
-  const bytes = encoded.get(statement) ?? encode(statement, writeFields);
-  encoded.set(statement, bytes);
+  const bytes = encoded.getOrInsertComputed(statement, () => encode(statement, writeFields));
   writer.fixed(bytes);
 }
 

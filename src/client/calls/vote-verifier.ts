@@ -27,8 +27,7 @@ export class VoteVerifier {
 
   /** @throws QuorateError `bad_certificate` */
   decisionOn(vote: VoteTerms, ended: EndedVote): VoteDecision {
-    const verdict = this.#verdicts.get(ended.certificate) ?? this.#verdictOn(ended.certificate);
-    this.#verdicts.set(ended.certificate, verdict);
+    const verdict = this.#verdicts.getOrInsertComputed(ended.certificate, () => this.#verdictOn(ended.certificate));
     if (!verdict.valid) throw badCertificate(vote, verdict.objections.map(({ detail }) => detail).join('; '));
     const certificate = verdict.document;
     const item = certificate.items[ended.item];

@@ -46,8 +46,7 @@ async function* wholes(marks: Feed<Mark>['items'], cells: number): AsyncGenerato
       yield mark;
       continue;
     }
-    const keys = byCell.get(mark.cell) ?? new Map<string, KeyRecord>();
-    byCell.set(mark.cell, keys);
+    const keys = byCell.getOrInsertComputed(mark.cell, () => new Map<string, KeyRecord>());
     for (const update of mark.updates) {
       if (update.deleted) keys.delete(update.key);
       else keys.set(update.key, update);

@@ -23,15 +23,16 @@ export class Beats {
 
   send(beat: AgentBeat, options: CallOptions): Promise<HeartbeatAnswer> {
     const { cell } = options;
-    const shared = this.#shared.get(cell) ?? new SharedBeats((kind, args, given) => this.#ask(kind, args, { ...given, cell }));
-    this.#shared.set(cell, shared);
+    const shared = this.#shared.getOrInsertComputed(
+      cell,
+      () => new SharedBeats((kind, args, given) => this.#ask(kind, args, { ...given, cell })),
+    );
     return shared.send(beat, options);
   }
 
   /** Calls `beat` every `everyMs`, until the returned function is called. */
   join(everyMs: number, beat: () => void): () => void {
-    const round = this.#rounds.get(everyMs) ?? new Round(this.#surroundings, everyMs / steps);
-    this.#rounds.set(everyMs, round);
+    const round = this.#rounds.getOrInsertComputed(everyMs, () => new Round(this.#surroundings, everyMs / steps));
     const leave = round.join(beat);
     return () => {
       leave();

@@ -50,8 +50,7 @@ export class ClaimWindow {
   }
 
   #sharedLane(): Lane {
-    const byCell = lanes.get(this.#client) ?? [];
-    lanes.set(this.#client, byCell);
+    const byCell = lanes.getOrInsert(this.#client, []);
     return (byCell[this.#cell] ??= new Lane(this.#client.surroundings, 1));
   }
 }

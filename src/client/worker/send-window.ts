@@ -15,9 +15,7 @@ const windows = new WeakMap<QuorateClient, SendWindow>();
 
 /** The workers of a client share its link, and so one window. */
 export function sendWindowOf(client: QuorateClient): SendWindow {
-  const window = windows.get(client) ?? new SendWindow(client.surroundings);
-  windows.set(client, window);
-  return window;
+  return windows.getOrInsertComputed(client, () => new SendWindow(client.surroundings));
 }
 
 /** A report, or the output of a running task, with its places in the window's two lanes. */

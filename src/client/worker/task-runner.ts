@@ -131,7 +131,7 @@ export class TaskRunner {
   }
 
   get haveAllBegun(): boolean {
-    return this.#line.size === 0 && ![...this.#slots.keys()].some((attempt) => attempt.isBeforeHandler);
+    return this.#line.size === 0 && !this.#slots.keys().some((attempt) => attempt.isBeforeHandler);
   }
 
   get measured(): Pick<AgentReport, 'latencyMs' | 'successRate'> {

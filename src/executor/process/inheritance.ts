@@ -26,7 +26,7 @@ export function originalBytes(list: 'cmdline' | 'environ', texts: readonly strin
   const byText = new Map<string, string[]>();
   for (const bytes of originals) {
     const text = Buffer.from(bytes, 'latin1').toString();
-    if (text.includes('\uFFFD')) byText.set(text, [...(byText.get(text) ?? []), bytes]);
+    if (text.includes('\uFFFD')) byText.getOrInsert(text, []).push(bytes);
   }
   // From the end, because a command's arguments are the last ones, and several may read the same.
   return texts

@@ -52,8 +52,7 @@ export class Relays {
 
   /** True if this node should relay the frame. `via` is the node that it came from. */
   mayPass(via: NodeId, { from, frame }: Relayed, nowMs: number): boolean {
-    const budget = this.#passing.get(from) ?? relayBudget(nowMs);
-    this.#passing.set(from, budget);
+    const budget = this.#passing.getOrInsertComputed(from, () => relayBudget(nowMs));
     return via === from && budget.take(frameBytes + frame.length, nowMs);
   }
 

@@ -63,7 +63,7 @@ export class SplitNotes {
    */
   part(now: Tallies, isLeader: boolean, hold: (task: TaskId) => Hold | undefined): Omit<HealPart, 'gossip'> {
     const { snapshots, lateResults, votes } = this.#before;
-    const caughtUpEntries = isLeader ? [...this.#lags.values()].reduce((sum, { entries }) => sum + entries, 0) : 0;
+    const caughtUpEntries = isLeader ? this.#lags.values().reduce((sum, { entries }) => sum + entries, 0) : 0;
     const raft = { caughtUpEntries, truncated: this.#truncated, snapshots: now.snapshots - snapshots };
     const discarded = this.#unlisted === 0 ? [] : [`${this.#unlisted} more commands that were not committed`];
     if (!isLeader) return { ...emptyPart, raft, discarded };

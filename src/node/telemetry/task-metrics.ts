@@ -47,8 +47,7 @@ export class TaskMetrics {
     if (event.reason === 'lease_expired') this.#leasesExpired++;
     if (usage === undefined) return;
     const queue = this.#queues.labelOf(event.queue);
-    const amounts = this.#usage.get(queue) ?? new Map<string, number>();
-    this.#usage.set(queue, amounts);
+    const amounts = this.#usage.getOrInsertComputed(queue, () => new Map<string, number>());
     for (const [name, amount] of Object.entries(usage)) {
       if (this.#units.size < maxUnits) this.#units.add(name);
       const unit = this.#units.has(name) ? name : other;
@@ -58,9 +57,7 @@ export class TaskMetrics {
 
   #figuresOf(label: string): TypeFigures {
     const attempts = { succeeded: 0, failed: 0, lost: 0, cancelled: 0, released: 0 };
-    const figures = this.#types.get(label) ?? { ran: new Durations(), attempts };
-    this.#types.set(label, figures);
-    return figures;
+    return this.#types.getOrInsertComputed(label, () => ({ ran: new Durations(), attempts }));
   }
 
   text(state: ClusterState, ts: number): string {

@@ -119,7 +119,7 @@ export class OutputKeeper {
   flush(): boolean {
     for (const fence of this.#unlogged.keys()) this.#advance(fence, 0);
     const isLimited = this.#rate.waitMs(this.#ports.clock.monotonicMs()) > 0;
-    return [...this.#unlogged.values()].every(({ phase }) => !isLimited && phase.is !== 'proposing');
+    return this.#unlogged.values().every(({ phase }) => !isLimited && phase.is !== 'proposing');
   }
 
   /** Proposes the next piece of this attempt's output, if it is due. */

@@ -338,7 +338,7 @@ export class Heal {
       forMs >= completeForMs &&
       facts.voters.every((voter) => voter === this.#self || facts.matchIndex(voter) >= course.targetIndex) &&
       // A healing node reports when it has finished. One that restarted, or missed nothing, has nothing to report.
-      (forMs >= patientForMs || [...this.#peers.keys()].every((node) => !facts.isHealing(node) || this.#mended.has(node)))
+      (forMs >= patientForMs || this.#peers.keys().every((node) => !facts.isHealing(node) || this.#mended.has(node)))
     );
   }
 

@@ -17,7 +17,7 @@ export class FirstReplies {
   readonly #byNode = new Map<NodeId, Asked>();
 
   get size(): number {
-    return [...this.#byNode.values()].reduce((sum, { size }) => sum + size, 0);
+    return this.#byNode.values().reduce((sum, { size }) => sum + size, 0);
   }
 
   /** Calls `answer` for the first copy only. If it `mayDrop` a question, also for the others until one is answered. */
@@ -37,7 +37,7 @@ export class FirstReplies {
 
   #makeRoom(): void {
     if (this.size <= maxKept) return;
-    const most = [...this.#byNode.values()].reduce((a, b) => (b.size > a.size ? b : a));
+    const most = this.#byNode.values().reduce((a, b) => (b.size > a.size ? b : a));
     if (most.oldest !== undefined) most.delete(most.oldest);
   }
 

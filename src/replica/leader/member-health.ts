@@ -54,8 +54,7 @@ export class MemberHealth {
     if (this.#watched.size > nodes.length) for (const node of this.#watched.keys()) if (!nodes.includes(node)) this.#watched.delete(node);
     const progress = raft.role === 'leader' ? raft.status().progress : undefined;
     for (const node of nodes) {
-      const watched = this.#watched.get(node) ?? { ...unknown, index: 0, chunk: 0, stalledMs: 0 };
-      this.#watched.set(node, watched);
+      const watched = this.#watched.getOrInsertComputed(node, () => ({ ...unknown, index: 0, chunk: 0, stalledMs: 0 }));
       const known = progress?.get(node);
       const [index, chunk] = [known?.match ?? this.#toldBy(node), known?.wantedChunk ?? 0];
       const isStalled = node !== id && index < raft.commitIndex && index === watched.index && chunk === watched.chunk;

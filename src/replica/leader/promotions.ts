@@ -89,8 +89,7 @@ export class Promotions {
 
   #hasPaused({ payload }: GuardedAction, failed: number): boolean {
     const nowMs = this.#ports.clock.monotonicMs();
-    const notBeforeMs = this.#notBeforeMs.get(payload) ?? nowMs + pauseMs(failed);
-    this.#notBeforeMs.set(payload, notBeforeMs);
+    const notBeforeMs = this.#notBeforeMs.getOrInsertComputed(payload, () => nowMs + pauseMs(failed));
     return nowMs >= notBeforeMs;
   }
 

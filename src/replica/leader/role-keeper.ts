@@ -62,7 +62,7 @@ export class RoleKeeper {
         isAuto: hasAutoRole(member),
         condition: this.#conditionOf(member.nodeId, nowMs),
       })),
-      [...applier.state.secrets.all()].some((secret) => !isPlain(secret)),
+      applier.state.secrets.all().some((secret) => !isPlain(secret)),
     );
   }
 

@@ -311,7 +311,7 @@ export class Claims {
     const waitMs = Math.round(Math.max(0, ...claims.map(({ waitUntilMs }) => waitUntilMs - nowMs)));
     const named = this.#named.get(nameOf({ agent, generation })) ?? new Map<undefined, number>();
     const maxText = claims.reduce((sum, { request }) => sum + (request.maxText ?? Infinity), 0);
-    const isMixed = [...named.values()].some((count) => count < asked);
+    const isMixed = named.values().some((count) => count < asked);
     const question = {
       agent,
       generation,
@@ -387,8 +387,7 @@ export class Claims {
 
   #countTypes(request: ClaimRequest, change: number): void {
     const name = nameOf(request);
-    const counts = this.#named.get(name) ?? new Map<string | undefined, number>();
-    this.#named.set(name, counts);
+    const counts = this.#named.getOrInsertComputed(name, () => new Map<string | undefined, number>());
     for (const type of new Set(request.types ?? [undefined])) addToCount(counts, type, change * request.max);
     if (counts.size === 0) this.#named.delete(name);
   }

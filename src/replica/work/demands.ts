@@ -187,8 +187,7 @@ export class Demands {
       for (const [node, open] of this.#open.get(agent) ?? []) {
         if (!this.#isCounted(node, open, agent, nowMs)) continue;
         chosen = node;
-        const free = left.get(open) ?? { slots: open.slots, byType: new Map(typedSlotsOf(open)) };
-        left.set(open, free);
+        const free = left.getOrInsertComputed(open, () => ({ slots: open.slots, byType: new Map(typedSlotsOf(open)) }));
         if (free.slots === 0 || !hasSlot(free.byType, type)) continue;
         free.slots--;
         takeSlot(free.byType, type);

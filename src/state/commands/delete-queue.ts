@@ -34,6 +34,6 @@ function needOf({ tasks, rules, schedules }: ApplyContext, queue: string): strin
   if (waiting + held > 0) return `it has ${waiting + held} unfinished tasks`;
   const rule = rules.rules.find((each) => ruleTargets(each).some((target) => target.queue === queue));
   if (rule !== undefined) return `the rule ${rule.id} names it`;
-  const schedule = [...schedules.values()].find((each) => each.tasks[0]?.queue === queue);
+  const schedule = schedules.values().find((each) => each.tasks[0]?.queue === queue);
   return schedule && `the schedule ${schedule.name} names it`;
 }

@@ -25,7 +25,7 @@ export async function withListFile<T>(argument: string, context: Context, job: (
   const noCopy = (error: unknown): never => {
     throw new CliError(exitCodes.error, `${name} can't be copied: ${messageOf(error)}`, 'set TMPDIR to a directory with room for it');
   };
-  const copy = await open(temporary, 'wx+', 0o600).catch(noCopy);
+  await using copy = await open(temporary, 'wx+', 0o600).catch(noCopy);
   try {
     // Without a name, it is gone when this process ends in any way.
     await unlink(temporary);
@@ -33,8 +33,6 @@ export async function withListFile<T>(argument: string, context: Context, job: (
     return await job(await bytesOf(name, copy, context.interrupt));
   } catch (error) {
     throw error instanceof ListError ? usageError(error.message, error.next) : error;
-  } finally {
-    await copy.close();
   }
 }
 
