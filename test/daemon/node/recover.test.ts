@@ -116,7 +116,7 @@ describe('daemon: recover @slow', () => {
     const { code, err } = await run('dr', 'promote', '--data-dir', 'no-such-directory');
 
     expect(code).to.equal(1);
-    expect(err).to.match(/^quorate: recover: no-such-directory\/node.toml can't be read: .*name the data directory of a node\n$/);
+    expect(err).to.match(/^quorate: dr promote: no-such-directory\/node.toml can't be read: .*name the data directory of a node\n$/);
   });
 
   let directory: string;
