@@ -105,7 +105,7 @@ async function revisionOf(
   const own = {
     id: revisionId(node, found),
     payload: { ...anyFields.parse(inAnyCase('prompt')(original)), prompt, revision },
-    // A worker of release 1.1.0 would ignore the new base.
+    // A new base needs a worker that can merge.
     requires: [...new Set([...needs, ...((wish.newBase ?? wish.landing) === undefined ? [] : [landingCapabilities.any])])],
   };
   const body = {

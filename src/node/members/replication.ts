@@ -1,4 +1,4 @@
-import { failure, QuorateError } from '../../core/errors.ts';
+import { defined } from '../../core/assert.ts';
 import type { ReplyTo, Requests } from '../../replica/requests/requests.ts';
 import type { QuestionOf } from '../../wire/questions.ts';
 import type { CurrentMember } from './genesis.ts';
@@ -16,12 +16,8 @@ export async function askReplication(
     signal,
     false,
   );
-  if (replication === undefined)
-    throw new QuorateError(
-      failure('upgrade_unfinished', "the leader's release is too old to tell how far the members have come; upgrade it"),
-    );
-  const { leader, term, commitIndex, lastIndex } = replication;
-  const told = new Map(replication.members.map((member) => [member.node, member]));
+  const { leader, term, commitIndex, lastIndex, members: progress } = defined(replication, 'a leader tells how far the members have come');
+  const told = new Map(progress.map((member) => [member.node, member]));
   const rows = members().flatMap(({ nodeId, name, voter, labels }): readonly MemberReplication[] => {
     const member = told.get(nodeId);
     if (member === undefined) return [];

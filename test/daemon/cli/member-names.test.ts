@@ -27,6 +27,8 @@ describe("commands outside the nodes' network", () => {
       peer: `${name}:7501`,
       voter: true,
       knows: 9,
+      holds: false,
+      hasVoted: true,
     }));
     const own = {
       ...soundStatus,

@@ -15,6 +15,7 @@ const vote = {
   n: 4,
   f: 1,
   quorum: 3,
+  minSupport: 3,
   options: ['approve', 'reject'],
   payloadDigest: '',
   proposer: 'n1',

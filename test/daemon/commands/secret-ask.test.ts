@@ -39,7 +39,7 @@ describe('daemon: secret ask at a node that may lie', () => {
     it(`prints a command that ${code === 0 ? 'approves' : 'refuses'} a ${kind} with the request's payload`, async () => {
       const words = /quorate (vote cast .*) --endpoints/.exec(await askAtNodeThatNames(id))?.[1]?.split(' ') ?? [];
       const payloadDigest = words[words.indexOf('--payload-digest') + 1];
-      const terms = { n: 4, f: 1, quorum: 3, options: ['approve', 'reject'], proposer: 'liar', timeoutMs: 1, notAfterMs: 1 };
+      const terms = { n: 4, f: 1, quorum: 3, minSupport: 3, options: ['approve', 'reject'], proposer: 'liar', timeoutMs: 1, notAfterMs: 1 };
       const vote = { ...terms, id, state: 'open', kind, subject: 'secret:db', payloadDigest, ballots: [] };
       const ballot = `POST /v1/votes/${id}/ballots`;
       const member = await fakeNode({ [`GET /v1/votes/${id}`]: [200, vote], [ballot]: [200, vote] });

@@ -8,7 +8,7 @@ import { run } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
 
 const id = 'a'.repeat(64);
-const rule = { n: 4, f: 1, quorum: 3, options: ['approve'], proposer: 'p', timeoutMs: 1, notAfterMs: 1, ballots: [] };
+const rule = { n: 4, f: 1, quorum: 3, minSupport: 3, options: ['approve'], proposer: 'p', timeoutMs: 1, notAfterMs: 1, ballots: [] };
 const payloadDigest = createHash('sha256').update('{}').digest('hex');
 const vote = { ...rule, id, state: 'open', kind: 'task-approve', subject: 'task:t', payloadDigest };
 const task = { id: 't', type: 'x', state: 'blocked', attempt: 0, requires: [], priority: 0, approval: 'vote' };

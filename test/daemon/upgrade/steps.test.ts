@@ -19,8 +19,8 @@ describe('upgrade: a learner that is not ready', () => {
     node = await fakeNode(answers);
     const http = node.at[1];
     const members = [
-      { nodeId: 'a', name: 'a', http, peer: '', voter: true, knows: knows[0], hasVoted: true },
-      { nodeId: 'b', name: 'b', http: 'http://127.0.0.1:1', peer: '', voter: false, knows: knows[1], hasVoted: true },
+      { nodeId: 'a', name: 'a', http, peer: '', voter: true, knows: knows[0], holds: false, hasVoted: true },
+      { nodeId: 'b', name: 'b', http: 'http://127.0.0.1:1', peer: '', voter: false, knows: knows[1], holds: false, hasVoted: true },
     ];
     const own = {
       ...soundStatus,

@@ -22,6 +22,9 @@ const agent = (fields: Partial<AgentAnswer>): AgentAnswer => ({
   node: 'node-1',
   lastSeenMs: 40,
   heardBy: 'node-1',
+  concurrency: 1,
+  labels: {},
+  ttlMs: 10_000,
   ...fields,
 });
 const silence = { noticedBy: 'node-2', measure: 'silence', silenceMs: 4100, boundMs: 4000, patience: 2, ageMs: 300 };

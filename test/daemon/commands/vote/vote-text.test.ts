@@ -10,6 +10,7 @@ const vote: VoteAnswer = {
   subject: 'deploy:web',
   n: 4,
   f: 1,
+  minSupport: 3,
   quorum: 3,
   options: ['approve', 'reject'],
   payload: 'v2',

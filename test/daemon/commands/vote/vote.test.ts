@@ -12,6 +12,7 @@ const vote = {
   n: 4,
   f: 1,
   quorum: 3,
+  minSupport: 3,
   options: ['approve', 'reject'],
   payload: 'version 7',
   payloadDigest: digest,
