@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { canTellOwners } from '../../src/api/port/socket-owners.ts';
 import { devDirectory } from '../../src/client/contexts/cluster-choice.ts';
+import { counted } from '../../src/core/words.ts';
 import { regionOf } from '../../src/placement/layout.ts';
 import { duration, port, wholeNumber } from '../cli/arguments.ts';
 import { cellsOption } from '../cli/cells.ts';
@@ -97,7 +98,7 @@ export function addDevCommands(program: Command, context: Context): void {
     .addHelpText('after', example('quorate dev down'))
     .action(async ({ dir }: DirFlags, command: Command) => {
       const stopped = await (await open(dir)).down();
-      printerOf(command, context).value({ stopped }, () => (stopped === 0 ? 'no node was running' : `stopped ${stopped} nodes`));
+      printerOf(command, context).value({ stopped }, () => (stopped === 0 ? 'no node was running' : `stopped ${counted(stopped, 'node')}`));
     });
 
   addLooking(devCommand, open, context);

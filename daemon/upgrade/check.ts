@@ -1,4 +1,5 @@
 import { permitMs } from '../../src/core/permit.ts';
+import { counted } from '../../src/core/words.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import type { Session } from '../cli/session.ts';
@@ -31,7 +32,11 @@ export async function check(session: Session, { since: sinceMs = latencyMs, with
   const readiness: Finding =
     unready.length > 0
       ? { check: 'readiness', verdict: 'go back', detail: flawsOf(unready) }
-      : { check: 'readiness', verdict: 'ok', detail: `${found.members.filter(({ flaw }) => flaw === undefined).length} nodes are ready` };
+      : {
+          check: 'readiness',
+          verdict: 'ok',
+          detail: `${counted(found.members.filter(({ flaw }) => flaw === undefined).length, 'node is', 'nodes are')} ready`,
+        };
   const states = await audit(session, found);
   const nodes = await vitalsOf(found);
   const step = found.upgraded === undefined ? undefined : found.round;

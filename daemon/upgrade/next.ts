@@ -17,6 +17,8 @@ export interface NextFlags {
   readonly wait?: number;
 }
 
+const withPause = 'with one or two voters, a restart pauses the cluster: restart each node yourself, then run `quorate upgrade finish`';
+
 /** A reason that may pass. */
 class NotNow extends CliError {
   constructor(why: string, advice = 'try again, or use --wait; leave out a dead member with --without NAME') {
@@ -110,7 +112,8 @@ function choose(found: Survey, wish: Wish): { readonly node: Seen | undefined; r
   }
   const node = held ?? due[0];
   const objection = objectionTo(node, found, wish);
-  if (objection !== undefined) throw new NotNow(objection);
+  const hasSpareVoter = found.members.filter(({ voter }) => voter).length > 2;
+  if (objection !== undefined) throw new NotNow(objection, node?.voter === true && !hasSpareVoter ? withPause : undefined);
   return { node, left: due.filter((other) => other !== node).length };
 }
 

@@ -6,6 +6,7 @@ import { statusAnswer } from '../../src/contract/answers/status.ts';
 import { upgradeAnswer } from '../../src/contract/answers/upgrade.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { fieldsIn, type Permit, permitIn, permitKey, roundKey, upgradedIn } from '../../src/core/permit.ts';
+import { counted } from '../../src/core/words.ts';
 import { keySchema } from '../cli/answers/keys.ts';
 import { statusSchema } from '../cli/answers/status.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
@@ -176,7 +177,8 @@ export async function audit(session: Session, found: Survey, also: readonly Seen
     const repaired = (await vitalsOf(found)).find(({ repairedIndex }) => repairedIndex >= index);
     if (repaired !== undefined) return finding('go back', `the state of ${repaired.name} differed from all others at index ${index}`);
     const silent = result === undefined ? leader.name : namesOf(result.silent, ready);
-    if (silent === '') return finding('ok', `${ready.length} nodes have equal states at index ${result?.index}`);
+    if (silent === '')
+      return finding('ok', `${counted(ready.length, 'node has its state', 'nodes have equal states')} at index ${result?.index}`);
     if (performance.now() >= endMs)
       throw new CliError(exitCodes.timeout, `${silent} has not hashed its state yet`, 'a large state takes longer: raise --timeout');
     await pause(lookMs, session.context.interrupt);

@@ -75,6 +75,10 @@ describe('client: wrong arguments of a program without types', () => {
     expect(await errorOf(worker.drain({ signal: untyped(new AbortController()) }))).to.include('controller.signal');
   });
 
+  it('refuses a prefix that is no text', () => {
+    expect(() => client.kv.list(untyped({ prefix: 'r/' }))).to.throw('must be text, not object');
+  });
+
   it('refuses an endpoint that is no text, and shows no password of one that is no address', () => {
     expect(() => cluster.client({ endpoints: [untyped(undefined)] })).to.throw('a client needs a list of endpoints');
     expect(() => cluster.client({ endpoints: ['http://me:secret@n1:99999'] })).to.throw('"...@n1:99999" is not an endpoint');

@@ -136,7 +136,10 @@ export const keyCalls = (via: Requester) => ({
     return { version: index };
   },
   /** All keys that begin with `prefix`, in order, fetched page by page. */
-  list: (prefix = '', options: ReadOptions = {}): AsyncGenerator<KeyRecord> => via.list('/v1/kv', options, { prefix }),
+  list: (prefix = '', options: ReadOptions = {}): AsyncGenerator<KeyRecord> => {
+    checkKeyName(prefix);
+    return via.list('/v1/kv', options, { prefix });
+  },
   watch: keyWatch(via),
   /**
    * Gives a key with a time to live its full time again, without a write. @throws QuorateError `not_found` if it has

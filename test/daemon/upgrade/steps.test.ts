@@ -58,6 +58,15 @@ describe('upgrade: a learner that is not ready', () => {
     expect(err).to.contain('b is not ready');
   });
 
+  it('leaves the only voter no restart without a pause, and next says what to do', async () => {
+    await cluster([floorVersion, 0]);
+
+    const { code, err } = await run('upgrade', 'next', '--wait', '1ms', ...node.at);
+
+    expect(code, err).to.equal(8);
+    expect(err).to.contain('restart each node yourself');
+  });
+
   it('is not removed by finish before its state was compared', async () => {
     await cluster([newestVersion, floorVersion]);
     // Each request moves the clock. A short --timeout would also limit the requests, which a busy machine delays.
