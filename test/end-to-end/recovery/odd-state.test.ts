@@ -16,7 +16,7 @@ describe('end to end: a node that applies a command differently', function () {
 
   before(async () => {
     const release = new ReleaseCopy();
-    release.edit('dist/src/replica/audit/state-audit.js', ['dayMs = 24 * 3_600_000', 'dayMs = 3_000']);
+    release.edit('dist/src/replica/audit/state-audit.js', ['auditEveryMs = dayMs', 'auditEveryMs = 3_000']);
     release.edit('dist/src/state/commands/put-key.js', [
       'keys.put(key, value,',
       "keys.put(key, value === 'right' && process.argv.join().includes('node-2') ? 'wrong' : value,",
