@@ -283,6 +283,12 @@ describe('tidiness', () => {
     expect(found).to.deep.equal([]);
   });
 
+  it('joins abort signals only by `anySignal`, which keeps their timeouts and leaks no listener', () => {
+    const joining = files.filter((file) => /^(src|daemon|tools)\//.test(file) && textOf(file).includes('AbortSignal.any('));
+
+    expect(joining).to.deep.equal([]);
+  });
+
   it('names commits that exist', function () {
     const git = (...args: string[]) => spawnSync('git', args, { cwd: root, encoding: 'utf8' });
     // A copy of the files, or a shallow clone, doesn't have them all.

@@ -1,3 +1,4 @@
+import { anySignal } from '../../src/core/any-signal.ts';
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../src/index.ts';
 import { CliError, exitCodes, interrupted } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
@@ -92,7 +93,7 @@ async function loss(
   const backup = createWorker({ client, agent: { ...agent, id: `${group}-backup`, role: 'backup' } });
   const seatedAt = seated(backup);
   await backup.onTask(group, () => Promise.resolve()).start(interrupt);
-  const signal = AbortSignal.any([interrupt, AbortSignal.timeout(patienceMs)]);
+  const signal = anySignal(interrupt, AbortSignal.timeout(patienceMs));
   let requeued = 0;
   for await (const event of client.events({ from: generation, kinds: ['task'], signal })) {
     if (event.kind !== 'task' || event.type !== group || event.reason !== 'agent_down' || ++requeued < held) continue;

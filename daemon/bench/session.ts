@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { anySignal } from '../../src/core/any-signal.ts';
 import { createClient, type QuorateClient } from '../../src/index.ts';
 import { CliError, exitCodes, interrupted } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
@@ -120,7 +121,7 @@ class Run {
     const { rate, sessions, ttlMs, interrupt } = this.#options;
     const [ended, late] = [new AbortController(), new AbortController()];
     const end = (): void => ended.abort();
-    const watching = AbortSignal.any([late.signal, interrupt]);
+    const watching = anySignal(late.signal, interrupt);
     setMaxListeners(0, watching);
     const abandoned: Promise<unknown>[] = [];
     over.then(end, end);

@@ -11,6 +11,7 @@ import { pause as pauseBy } from '../../src/client/timers.ts';
 import { cellsAnswer } from '../../src/contract/answers/cells.ts';
 import { answerParts } from '../../src/contract/answers/parts.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
+import { anySignal } from '../../src/core/any-signal.ts';
 import { isDistrust, isOutOfDate } from '../../src/core/connect-errors.ts';
 import { isTemporaryCode } from '../../src/core/retry.ts';
 import { maxTimerMs, systemTimers } from '../../src/core/system-time.ts';
@@ -162,7 +163,7 @@ export class Http {
     if (cell >= endpoints.length) throw usageError(`there is no cell ${cell}`, `choose 0 to ${endpoints.length - 1}`);
     const isSecure = this.#settings.endpoints.every((url) => url.startsWith('https:'));
     const own = (endpoints[cell] ?? []).filter((url) => !isSecure || url.startsWith('https:'));
-    const settings = { ...this.#settings, voters: undefined, cell: undefined, signal: AbortSignal.any([this.#settings.signal, signal]) };
+    const settings = { ...this.#settings, voters: undefined, cell: undefined, signal: anySignal(this.#settings.signal, signal) };
     if (!isOperatorToken(settings.token)) return new Http({ ...settings, endpoints: own });
     return new Http(cell === number ? settings : { ...settings, endpoints: own, token: undefined });
   }
@@ -173,7 +174,7 @@ export class Http {
     if (cell !== undefined) return await (await this.inCell(cell)).download(path, withinMs);
     const late = withinMs === undefined ? new AbortController().signal : AbortSignal.timeout(Math.min(withinMs, maxTimerMs));
     const voters = this.#http === this.#lasting ? this.#settings.voters : undefined;
-    const client = clientOf({ ...this.#settings, voters, signal: AbortSignal.any([signal, late]) });
+    const client = clientOf({ ...this.#settings, voters, signal: anySignal(signal, late) });
     const failed = (error: unknown): never => {
       if (late.aborted) throw new ApiError('timeout', `the answer took longer than ${withinMs} ms`, 0, { cause: error });
       return signal.aborted ? fail(interrupted()) : fail(error);

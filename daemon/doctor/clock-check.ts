@@ -1,4 +1,5 @@
 import { secureFetch } from '../../src/client/link/secure-fetch.ts';
+import { anySignal } from '../../src/core/any-signal.ts';
 import { spanText } from '../../src/tasks/gates/gate.ts';
 import type { Session } from '../cli/session.ts';
 import type { Check } from './cluster-checks.ts';
@@ -41,7 +42,7 @@ export function logTimeChecks(views: readonly MemberView[]): readonly Check[] {
 async function skewOf(endpoint: string, { settings, context }: Session): Promise<number> {
   try {
     const beganMs = Date.now();
-    const signal = AbortSignal.any([context.interrupt, AbortSignal.timeout(1_000)]);
+    const signal = anySignal(context.interrupt, AbortSignal.timeout(1_000));
     const response = await secureFetch(settings.tls)(new URL('/livez', endpoint).href, { method: 'GET', headers: {}, signal });
     await response.text();
     const theirsMs = Date.parse(String(response.rawHeaders?.['date']));

@@ -2,6 +2,7 @@ import { type ChildProcess, execFile, fork } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { anySignal } from '../../src/core/any-signal.ts';
 import { type ScenarioShares, scenarioSharesOf } from '../../sim/mutants/scenario-shares.ts';
 import { type Mutant, MutantError } from '../../sim/mutants/mutant.ts';
 import { parsePlan } from '../../sim/plan/plan-text.ts';
@@ -103,7 +104,7 @@ interface Hunt {
 export async function huntAll(hunt: Hunt, mutants: readonly Mutant[], report: (result: MutantResult) => void): Promise<void> {
   const shared = await programWithSwitches(hunt.root, mutants);
   const failed = new AbortController();
-  const signal = AbortSignal.any([hunt.signal, failed.signal]);
+  const signal = anySignal(hunt.signal, failed.signal);
   const waiting = mutants.values();
   const work = async (): Promise<void> => {
     const hunter = new Hunter(shared.hunter);

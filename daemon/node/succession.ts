@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import type { RequestListener } from 'node:http';
 import { join } from 'node:path';
 import type * as z from 'zod';
+import { anySignal } from '../../src/core/any-signal.ts';
 import { isTurnedAway } from '../../src/core/connect-errors.ts';
 import { backlog, clientServer, closeServer } from '../../src/api/port/client-port.ts';
 import { untilFirstFlaw } from '../../src/contract/first-flaw.ts';
@@ -177,7 +178,7 @@ export async function runSignpost(
   );
   const stdinEnd = new AbortController();
   if (stopOnStdinEnd) context.onStdinEnd(() => stdinEnd.abort());
-  const signal = AbortSignal.any([context.interrupt, stdinEnd.signal]);
+  const signal = anySignal(context.interrupt, stdinEnd.signal);
   await Promise.all([show([promotion], reachOf(dataDir, settings, signal), signal), keepSuperseded(dataDir, promotion, signal)]);
   await closeServer(server, 1000);
 }

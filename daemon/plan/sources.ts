@@ -3,6 +3,7 @@ import { type HttpAnswer, secureFetch } from '../../src/client/link/secure-fetch
 import { memberAnswer } from '../../src/contract/answers/members.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { messageOf } from '../../src/core/errors.ts';
+import { anySignal } from '../../src/core/any-signal.ts';
 import { jsonIn } from '../../src/core/parse-json.ts';
 import { CliError, exitCodes, interrupted, usageError } from '../cli/errors.ts';
 import { ApiError, pause } from '../cli/http.ts';
@@ -122,7 +123,7 @@ async function query({ settings, context }: Session, base: URL, fields: Readonly
   const url = new URL(base);
   url.pathname = `${url.pathname.replace(/\/$/, '')}/api/v1/query_range`;
   url.search = new URLSearchParams(fields).toString();
-  const signal = AbortSignal.any([context.interrupt, AbortSignal.timeout(settings.givenTimeoutMs ?? 120_000)]);
+  const signal = anySignal(context.interrupt, AbortSignal.timeout(settings.givenTimeoutMs ?? 120_000));
   const bodyOf = async ({ status, body }: HttpAnswer) => ({ status, text: body === null ? '' : await textOf(body) });
   const { status, text } = await secureFetch({ ...settings.tls, keepAlive: false })(url.href, { method: 'GET', headers: {}, signal })
     .then(bodyOf)

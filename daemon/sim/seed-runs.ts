@@ -1,5 +1,6 @@
 import { fork } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { anySignal } from '../../src/core/any-signal.ts';
 import type { Verdict } from '../../sim/run.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { Context } from '../cli/context.ts';
@@ -57,7 +58,7 @@ export async function* seedsOf({ seed, seeds, seedsFromParent }: JobFlags): Asyn
  */
 export async function seedsInProcesses(context: Context, { seed, seeds, jobs }: JobFlags, work: SeedWork): Promise<void> {
   const over = new AbortController();
-  const signal = AbortSignal.any([over.signal, context.interrupt]);
+  const signal = anySignal(over.signal, context.interrupt);
   let next = seed;
   const runSome = async (): Promise<void> => {
     const args = [...work.command, '--seeds-from-parent', ...work.flags, '--output', 'json'];

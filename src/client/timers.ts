@@ -63,7 +63,7 @@ function withoutListenerLimit(signal: AbortSignal): AbortSignal {
 export const pause = (timers: Pick<Timers, 'after'>, ms: number, ...signals: readonly (AbortSignal | undefined)[]): Promise<void> =>
   new Promise((resolve) => {
     if (signals.some((signal) => signal?.aborted === true)) return resolve();
-    // Not `AbortSignal.any`, whose listeners would stay for as long as the signals live.
+    // Not `anySignal`: each call would take memory for as long as the signals live.
     const limits = [...signals.map((signal) => ({ signal, timeoutMs: Infinity })), { timeoutMs: ms }];
     const ends = limits.map((each) =>
       limit(timers, each, () => {

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { connect, type SecureContext, TLSSocket } from 'node:tls';
 import { peerIdFromString } from '@libp2p/peer-id';
+import { anySignal } from '../core/any-signal.ts';
 import type { NodeId } from '../core/ids.ts';
 import { LinkCertificates } from './certificates.ts';
 import type { Ed25519PrivateKey } from './identity.ts';
@@ -82,7 +83,7 @@ export class DirectConnections {
 
   /** Opens the connection that the peer has offered. */
   async connect(peer: NodeId, { host, port }: HostPort, secret: Uint8Array): Promise<TLSSocket> {
-    const signal = AbortSignal.any([this.#closed.signal, AbortSignal.timeout(this.#limits.openTimeoutMs)]);
+    const signal = anySignal(this.#closed.signal, AbortSignal.timeout(this.#limits.openTimeoutMs));
     const socket = connect({ host, port, secureContext: await this.#certificates.context(), rejectUnauthorized: false });
     // 'close' always follows.
     socket.on('error', () => {});

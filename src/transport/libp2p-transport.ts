@@ -1,5 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id';
 import { createLibp2p, type Libp2p } from 'libp2p';
+import { anySignal } from '../core/any-signal.ts';
 import { assert } from '../core/assert.ts';
 import { messageOf } from '../core/errors.ts';
 import { type NodeId, nodeId } from '../core/ids.ts';
@@ -320,7 +321,7 @@ export class PeerTransport {
    */
   async #open(peer: NodeId, stopped: AbortSignal): Promise<Stream> {
     this.#checkUnimpaired(peer);
-    const signal = AbortSignal.any([stopped, AbortSignal.timeout(openTimeoutMs)]);
+    const signal = anySignal(stopped, AbortSignal.timeout(openTimeoutMs));
     const connection = this.#newest(peer) ?? (await this.#nextConnection(peer, signal));
     try {
       const stream = await connection.newStream(this.#protocols, { signal });

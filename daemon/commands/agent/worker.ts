@@ -8,6 +8,7 @@ import {
   type WorkerOptions,
 } from '../../../src/client/index.ts';
 import { noBroadcastsCapability } from '../../../src/core/broadcast.ts';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import { afterAwake } from '../../../src/core/awake-timer.ts';
 import { retryPauseMs } from '../../../src/core/backoff.ts';
 import type { Environment } from '../../../src/core/environment.ts';
@@ -98,17 +99,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
   try {
     if (worktree !== undefined) await announceWorker(new Git(process.cwd(), { ...env, ...noGitPlace }));
     await removeLeftovers();
-    const host = {
-      client,
-      rules,
-      maySpawn,
-      stallMs: options.stallMs,
-      env,
-      secrets,
-      stop: AbortSignal.any([stop, done.signal]),
-      hurry,
-      log,
-    };
+    const host = { client, rules, maySpawn, stallMs: options.stallMs, env, secrets, stop: anySignal(stop, done.signal), hurry, log };
     if (driver !== undefined || judge !== undefined) await watchdog.prove();
     const prepareAccess = async (): Promise<void> => await options.access?.prepare(stop);
     const create = driver && (() => createExecutor({ ...host, driver, folder: process.cwd(), worktree, prepareAccess }));
@@ -190,7 +181,7 @@ async function serve(
     log('the model takes tasks with --prompt, --fields or --schema; start it with --types for tasks whose payload is the prompt');
   log(`agent ${agent.id} registered, generation ${worker.generation}`);
   await options.detached?.reach('registered');
-  const end = AbortSignal.any([stop, refused.signal]);
+  const end = anySignal(stop, refused.signal);
   if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
   afterAwake(backgroundTime, graceMs + leaveMs, () => client.close());
   await worker.drain({ deadlineMs: graceMs, signal: hurry });

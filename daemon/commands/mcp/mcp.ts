@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { Argument, type Command } from 'commander';
 import type { VoterDirectory } from '../../../src/client/link/voter-directory.ts';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import { Http } from '../../../src/client/link/http.ts';
 import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
@@ -134,7 +135,7 @@ async function agentWithNews(command: Command, context: Context): Promise<string
   }
   const timer = new AbortController();
   const cancel = systemTimers.after(settings.givenTimeoutMs ?? wakeMs, () => timer.abort());
-  const signal = AbortSignal.any([context.interrupt, timer.signal]);
+  const signal = anySignal(context.interrupt, timer.signal);
   // `--timeout` ends the wait. The nodes would share it as the timeout of a request, and fail before that.
   const cluster = clusterOf({ ...settings, timeoutMs: usualTimeoutMs }, voters);
   const hasNews = await awaitNews(cluster, name, signal, (line) => context.err(`${line}\n`)).finally(cancel);

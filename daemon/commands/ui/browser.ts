@@ -6,6 +6,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { canTellOwners, SocketOwners } from '../../../src/api/port/socket-owners.ts';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 
 /** Time in which a program that can't open a browser says so. One that is the browser goes on running. */
@@ -64,7 +65,7 @@ export async function openPrivately(
     if (page !== undefined) await writeFile(page, `<!doctype html><meta http-equiv="refresh" content="0;url=${ticket}">`);
     const hasStarted = await openBrowser(page ?? ticket, env);
     onStarted?.(hasStarted);
-    const ended = AbortSignal.any([used.signal, expiry]);
+    const ended = anySignal(used.signal, expiry);
     if (hasStarted && !ended.aborted) await once(ended, 'abort');
     return used.signal.aborted;
   } finally {

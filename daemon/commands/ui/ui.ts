@@ -3,6 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { dashboardPageOf } from '../../../src/contract/dashboard-page.ts';
 import { noNodeLeft } from '../../../src/client/link/nodes.ts';
+import { anySignal } from '../../../src/core/any-signal.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { ApiError, Http } from '../../cli/http.ts';
@@ -35,7 +36,7 @@ export function addUiCommand(program: Command, context: Context): void {
       const token = isGiven || (await asksToken(base, session)) ? settings.token : undefined;
       // Browsers send no fragment to a server.
       const own = token === undefined ? plain : `${base}/ui/#${new URLSearchParams({ token, to: page }).toString()}`;
-      const expiry = AbortSignal.any([context.interrupt, AbortSignal.timeout(ticketMs)]);
+      const expiry = anySignal(context.interrupt, AbortSignal.timeout(ticketMs));
       const opened = open && (await (token === undefined ? openBrowser(plain, context.env) : openPrivately(own, context.env, expiry)));
       const url = opened ? plain : own;
       printer.value({ url, opened }, () => url);

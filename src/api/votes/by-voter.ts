@@ -1,3 +1,4 @@
+import { anySignal } from '../../core/any-signal.ts';
 import { isDistrust, isTurnedAway, isUnconnected } from '../../core/connect-errors.ts';
 import { codeOf, failure, QuorateError } from '../../core/errors.ts';
 import { upgradeKeys } from '../../core/permit.ts';
@@ -103,7 +104,7 @@ async function askVoters(
       const answer = await fetch(`${http}${url}`, {
         method,
         headers,
-        signal: AbortSignal.any([abort.signal, lost.signal]),
+        signal: anySignal(abort.signal, lost.signal),
         ...(body === undefined ? {} : { body: JSON.stringify(body) }),
       });
       const { status, rawHeaders = {} } = answer;

@@ -1,3 +1,4 @@
+import { anySignal } from '../../core/any-signal.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { staleAfterMs } from '../../core/proofs.ts';
 import { isReachableKey } from '../../state/bounds.ts';
@@ -69,7 +70,7 @@ async function* watchCells<Item>(
   checkLimits({ signal: options.signal, timeoutMs: Infinity });
   const left = new AbortController();
   const end = (): void => left.abort();
-  const signal = options.signal ? AbortSignal.any([options.signal, left.signal]) : left.signal;
+  const signal = options.signal ? anySignal(options.signal, left.signal) : left.signal;
   try {
     yield* watch(via, prefix, options, async () => feedOf({ prefix, readers: await readersOf(via, signal), end }));
   } finally {

@@ -1,3 +1,4 @@
+import { anySignal } from '../../core/any-signal.ts';
 import { type Cell, type CellMap, cellOf, cellOfKey, cellOfSubmission, cellsFrom, drawnId, maxCells } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isObject } from '../../core/object-of.ts';
@@ -183,7 +184,7 @@ export class ClientCells {
     if (from !== 0 && indices.length !== this.#ways.length)
       throw new QuorateError(failure('invalid_argument', `the cluster has ${this.#ways.length} cells; give from as an index for each`));
     const left = new AbortController();
-    const both = signal === undefined ? left.signal : AbortSignal.any([signal, left.signal]);
+    const both = signal === undefined ? left.signal : anySignal(signal, left.signal);
     const sources = this.#ways.map(async function* ({ stream }, cell) {
       for await (const event of eventsOf(stream, { from: indices[cell] ?? 0, kinds, signal: both })) yield { ...event, cell };
     });

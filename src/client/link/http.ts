@@ -1,3 +1,4 @@
+import { anySignal } from '../../core/any-signal.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { afterLostAnswer } from '../../core/retry.ts';
 import { jsonOf } from '../arguments.ts';
@@ -142,7 +143,7 @@ export class Http {
    * begun, it outlasts any outage, because a watch tells its user of those.
    */
   provenEvents(query: HttpQuery, end: AbortSignal, { atFirst }: Pick<Tries, 'atFirst'> = {}): AsyncGenerator<ServerEvent> {
-    const signal = this.#options.signal === undefined ? end : AbortSignal.any([this.#options.signal, end]);
+    const signal = this.#options.signal === undefined ? end : anySignal(this.#options.signal, end);
     return this.#follow({ path: '/v1/events', query, signal }, (endpoint, read) => this.#openProven(endpoint, read), {
       atFirst,
       later: Infinity,

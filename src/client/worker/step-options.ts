@@ -1,3 +1,4 @@
+import { anySignal } from '../../core/any-signal.ts';
 import { afterAwake, type TimeSource } from '../../core/awake-timer.ts';
 import { dayMs } from '../../core/dates.ts';
 import { isObject } from '../../core/object-of.ts';
@@ -63,7 +64,7 @@ export async function withStepTimeout(
     });
   });
   try {
-    return await Promise.race([timeout, run(AbortSignal.any([signal, late.signal]))]);
+    return await Promise.race([timeout, run(anySignal(signal, late.signal))]);
   } finally {
     cancel();
   }

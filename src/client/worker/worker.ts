@@ -1,5 +1,6 @@
 import type { ValueChanges } from '../../core/agent-values.ts';
 import { afterAwake } from '../../core/awake-timer.ts';
+import { anySignal } from '../../core/any-signal.ts';
 import { cellsFrom } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
@@ -190,7 +191,7 @@ export class Worker {
     if (this.#state === 'started') throw new QuorateError(failure('wrong_state', 'this worker has started already'));
     this.#state = 'started';
     const [first] = this.#registrations;
-    await first.start(signal === undefined ? stopping : AbortSignal.any([signal, stopping])).catch((error: unknown) => {
+    await first.start(signal === undefined ? stopping : anySignal(signal, stopping)).catch((error: unknown) => {
       if (this.#state === 'started') this.#state = 'new';
       if (isTemporary(error)) first.tryNextCell();
       throw error;
@@ -288,7 +289,7 @@ export class Worker {
     if (withinMs <= 0 || isMet()) return;
     const late = new AbortController();
     const cancel = afterAwake(this.#client.surroundings, withinMs, () => late.abort());
-    const end = signal ? AbortSignal.any([signal, late.signal]) : late.signal;
+    const end = signal ? anySignal(signal, late.signal) : late.signal;
     while (!isMet() && !end.aborted && this.#state !== 'ended') await this.#changes.wait(Infinity, end);
     cancel();
     late.abort();

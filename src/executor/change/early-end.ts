@@ -1,3 +1,4 @@
+import { anySignal } from '../../core/any-signal.ts';
 import type { Execution } from '../execution/execution.ts';
 import { timeLimits } from '../process/time-limits.ts';
 
@@ -11,5 +12,5 @@ export async function withEarlyEnd<Value>(execution: Execution, work: (execution
   const early = new AbortController();
   const why = "the attempt timed out; a retry by hand goes on with its files, and gets the queue's --attempt-timeout if that is longer";
   const cancel = timeLimits.after(timeoutMs - Math.min(handInMs, timeoutMs / 5), () => early.abort(new Error(why)));
-  return await work({ ...execution, ended: AbortSignal.any([execution.ended, early.signal]) }).finally(cancel);
+  return await work({ ...execution, ended: anySignal(execution.ended, early.signal) }).finally(cancel);
 }

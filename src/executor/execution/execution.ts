@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { type TaskContext, type TaskHandler, type WorkerTask, WorkerUnavailableError } from '../../client/index.ts';
+import { anySignal } from '../../core/any-signal.ts';
 import type { Environment } from '../../core/environment.ts';
 import { messageOf } from '../../core/errors.ts';
 import { ExitError } from '../process/exit-error.ts';
@@ -68,7 +69,7 @@ async function execute(
     context,
     note,
     paused,
-    ended: AbortSignal.any([signal, paused]),
+    ended: anySignal(signal, paused),
     checkpoint,
     stepValues: new Map<string, Promise<unknown>>(),
   };

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { FatalTaskError } from '../../client/index.ts';
 import { Lane } from '../../client/lane.ts';
 import { reportModel } from '../../client/worker/handler-call.ts';
+import { anySignal } from '../../core/any-signal.ts';
 import { BoundedMap } from '../../core/bounded-map.ts';
 import { systemTimers } from '../../core/system-time.ts';
 import type { Driver, Turn } from '../drivers/driver.ts';
@@ -172,7 +173,7 @@ export class ModelDriver implements Driver {
     const giveUp = (): void => silence.abort(new Error('the model has not answered within an hour; --attempt-timeout can allow more'));
     const timer = context.attemptTimeoutMs === undefined ? setTimeout(giveUp, maxSilenceMs) : undefined;
     const received = await this.#server
-      .complete({ ...params, model, ...request }, AbortSignal.any([ended, silence.signal]))
+      .complete({ ...params, model, ...request }, anySignal(ended, silence.signal))
       .finally(() => clearTimeout(timer));
     const reply = this.#quotaRefusals.judged(received, performance.now());
     if (reply.tokens !== undefined) spend(this.#bill.charge(reply.tokens));

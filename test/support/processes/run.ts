@@ -1,6 +1,7 @@
 import { createProgram } from '../../../daemon/program.ts';
 import { bareContext, type Context } from '../../../daemon/cli/context.ts';
 import { reportFailure } from '../../../daemon/cli/report.ts';
+import { anySignal } from '../../../src/core/any-signal.ts';
 
 export interface Ended {
   readonly code: number;
@@ -24,7 +25,7 @@ export async function runWith(parts: Partial<Context>, ...args: string[]): Promi
       written.err += text;
     },
     ...parts,
-    interrupt: parts.interrupt === undefined ? exit.signal : AbortSignal.any([parts.interrupt, exit.signal]),
+    interrupt: parts.interrupt === undefined ? exit.signal : anySignal(parts.interrupt, exit.signal),
   });
   const program = await createProgram(context, args);
   try {
