@@ -66,12 +66,13 @@ describe('api: repeats that go on together', () => {
     const node = {
       claim: async () => [{ taskId: 't', fence: 1, payload: '1' }],
       readPoint: async () => calls.push('point'),
-      state: () => ({ index: 1, version: 1, tasks: { get: () => ({ fence: 1, state: 'running' }) } }),
+      now: () => 0,
+      state: () => ({ index: 1, tasks: { get: () => ({ fence: 1, state: 'running' }) } }),
     };
     const found = agentRoutes(node as never).find(({ path }) => path === '/v1/agents/:id/claims');
     const parts = { params: { id: 'a' }, query: {}, body: { generation: 1 } };
-    const claim = async () =>
-      (await found?.handle(parts, { check: () => {}, reserve: () => true, turn: async () => {} } as never)) ?? { body: '' };
+    const context = { check: () => {}, reserve: () => true, turn: async () => {}, submit: async () => ({ ok: true }) };
+    const claim = async () => (await found?.handle(parts, context as never)) ?? { body: '' };
     const answers = new FirstAnswers();
     await answers.give(['key'], claim);
 
