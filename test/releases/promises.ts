@@ -262,10 +262,11 @@ for (const { version, commit, stateVersion, data, unfinished = {} } of releases)
           expect((['values', 'shapes'] as const).flatMap((part) => changes(seen.get(name)?.[part], now[part], part))).to.deep.equal([]);
         });
 
+    // The two ways take turns, because each trial stores all data anew.
+    const isLeftOut = stateVersion % 2 === 1;
     if (stateVersion < floorVersion)
-      for (const isLeftOut of [false, true])
-        it(`has a cluster of three opened, whose late node is ${isLeftOut ? 'left out at first' : 'awaited'}`, () =>
-          openWithLateNode({ release, stateVersion, data, directory: join(directory, `late-${isLeftOut}`), expectSame }, isLeftOut));
+      it(`has a cluster of three opened, whose late node is ${isLeftOut ? 'left out at first' : 'awaited'}`, () =>
+        openWithLateNode({ release, stateVersion, data, directory: join(directory, `late-${isLeftOut}`), expectSame }, isLeftOut));
 
     it('has its snapshot file restored', async () => {
       const [place, port] = [`--data-dir=${join(directory, 'restored')}`, await freeRange(2)];
