@@ -17,7 +17,12 @@ import { type Finding, trafficSchema, type Vitals, vitalsSchema } from './judge.
 import type { Member, Picture } from './order.ts';
 
 export const upgradeSchema = pickFields(upgradeAnswer, 'version').extend({
-  members: z.array(pickFields(upgradeAnswer.shape.members.element, 'nodeId', 'name', 'knows', 'holds', 'hasVoted')),
+  members: z.array(
+    pickFields(upgradeAnswer.shape.members.element, 'nodeId', 'name', 'knows').extend({
+      holds: z.boolean().default(false),
+      hasVoted: z.boolean().default(false),
+    }),
+  ),
 });
 
 const roundSchema = z.object({
