@@ -32,13 +32,13 @@ export const entrySchema = z.object({
 });
 const headSchema = z.object({ node: z.string().transform(nodeId), index: whole, chain: hash, signature: bytes });
 export const firstLine = z.object({ clusterId: z.string(), after: z.object({ index: whole, chain: hash }) });
-const sessionsSchema = z.array(z.object({ id: z.int(), by: z.string() })).default([]);
+const sessionsSchema = z.array(z.object({ id: z.int(), by: z.string() }));
 const partSchema = firstLine.extend({
   erased: z.boolean().default(false),
   entries: z.array(entrySchema),
   heads: z.array(headSchema),
   sessions: sessionsSchema,
-  renewals: z.array(whole).default([]),
+  renewals: z.array(whole),
 });
 /** The same as text, for a file. */
 const indexed = z.looseObject({ index: whole });

@@ -7,6 +7,8 @@ import { largePacketsHint } from './large-packets.ts';
 import { isUnchecked, lostStores, type MemberView, turnoutOf } from './member-view.ts';
 import { awaitingThird, surveyMachines } from './tolerance.ts';
 
+export const allAnswer = (count: number): string => (count === 1 ? 'the only one answers' : `all ${count} answer`);
+
 /** Result of one check. */
 export interface Check {
   readonly name: string;
@@ -219,7 +221,7 @@ function memberChecks(asked: Status, views: readonly MemberView[]): readonly Che
       ok: silent.length === 0,
       detail:
         silent.length === 0
-          ? (namesRemark(views) ?? `all ${misplaced.length === 0 ? views.length : 'others'} answer`)
+          ? (namesRemark(views) ?? (misplaced.length === 0 ? allAnswer(views.length) : 'all others answer'))
           : `no answer from ${silent.map(({ name, http }) => `${name} (${http})`).join(', ')}${refusal === undefined ? '' : `: ${refusal.message}`}`,
       next: silent.some((view) => view.isStarting === true)
         ? `wait for ${silent.flatMap((view) => (view.isStarting === true ? view.name : [])).join(', ')}: starting, which takes long with a large store`

@@ -6,7 +6,7 @@ import type { Session } from '../cli/session.ts';
 import { isUnguarded } from '../cli/answers/secrets.ts';
 import { ballotChecks } from './ballot-checks.ts';
 import { cellChecks } from './cell-checks.ts';
-import { chaosChecks, type Check, healthChecks, missedRemoval, namesRemark, setupChecks } from './cluster-checks.ts';
+import { allAnswer, chaosChecks, type Check, healthChecks, missedRemoval, namesRemark, setupChecks } from './cluster-checks.ts';
 import { historyChecks } from './history-checks.ts';
 import { layoutChecks } from './layout-checks.ts';
 import { askStatus, isStarting, refusalOf, viewsOf } from './member-view.ts';
@@ -49,7 +49,7 @@ export async function examineCluster(session: Session): Promise<readonly Check[]
       silent.length > 0
         ? withoutStatus(silent, refusals)
         : clusters.size === 1
-          ? `all ${answers.length} answer`
+          ? allAnswer(answers.length)
           : `they belong to ${clusters.size} clusters: ${[...clusters].join(', ')}`,
     next:
       (isStarting(refusal) ? 'wait until it has read its store' : refusal?.next) ??

@@ -17,12 +17,7 @@ import { type Finding, trafficSchema, type Vitals, vitalsSchema } from './judge.
 import type { Member, Picture } from './order.ts';
 
 export const upgradeSchema = pickFields(upgradeAnswer, 'version').extend({
-  members: z.array(
-    pickFields(upgradeAnswer.shape.members.element, 'nodeId', 'name', 'knows').extend({
-      holds: z.boolean().default(false),
-      hasVoted: z.boolean().default(false),
-    }),
-  ),
+  members: z.array(pickFields(upgradeAnswer.shape.members.element, 'nodeId', 'name', 'knows', 'holds', 'hasVoted')),
 });
 
 const roundSchema = z.object({

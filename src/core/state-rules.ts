@@ -12,8 +12,6 @@ export const versionWith = {
   leaderAvoidsAgents: 2,
   /** `CancelTask` may be repeated. */
   repeatableCancel: 2,
-  /** `DrainAgent` can name one registration. */
-  drainByGeneration: 2,
   /** Dead tasks have room of their own, and stay for 7 days. */
   deadTasksApart: 2,
   /** The text of registrations has a limit, and that of tasks includes requirements and errors. */
@@ -22,10 +20,6 @@ export const versionWith = {
   tokens: 2,
   /** A session tells a repeated command from another one with the same number. */
   commandChecksums: 2,
-  /** Only voters forward the commands of administrators. */
-  votersAdminister: 2,
-  /** Members have labels. */
-  memberLabels: 2,
   /** Secrets are sealed, so that no node can read them. */
   sealedSecrets: 2,
   /** An approval to unlock a secret names its version. */
@@ -45,8 +39,6 @@ export const versionWith = {
   breakers: 3,
   /** The log notes when an attempt began and how it ended. */
   measuredAttempts: 3,
-  /** The heartbeat of a task may have usage, a note and output. */
-  taskReports: 3,
   /** A task may have a `traceparent` and a `correlation`. */
   traceparent: 3,
   /** A return costs a task nothing if it never reached its agent, or if that drains. */
@@ -69,28 +61,14 @@ export const versionWith = {
   /** A task with many predecessors counts as several moves when it ends. */
   weighedEnds: 4,
 
-  /** A key may have a time to live. */
-  keysThatExpire: 5,
   /** The leader runs autopilot, and answers questions about it. */
   autopilot: 5,
-  /** The leader reports how far each member has come. */
-  replicationReports: 5,
-  /** A new leader's first command is `BeginTerm`. */
-  termsInLog: 5,
   /** No token may be named `leader`. */
   leaderIdReserved: 5,
   /** Idempotency keys cover schedules, and requests of many commands. */
   repeatableRequests: 5,
-  /** The id of a task may have braces, which choose its cell. */
-  bracesInIds: 5,
-  /** A claim tells the leader its slots by type, and its limit of text. */
-  detailedClaims: 5,
-  /** `TakeTask` names the node that delivers the task. */
-  takenTasksDelivered: 5,
   /** A node that could not send a task doesn't release it once its agent has begun. */
   begunTasksStay: 5,
-  /** The leader names the heirs of a seat before a command frees it. */
-  namedHeirs: 5,
   /** The holder of a seat that registers again yields it, also if it is a primary. */
   restartYieldsSeat: 5,
   /** A task that was passed to a backup doesn't wait for it. */
@@ -156,8 +134,6 @@ export const versionWith = {
   caselessUnits: 6,
   /** Reserved paths are compared in Unicode's form NFC, and beyond their brackets. */
   exactPathOverlap: 6,
-  /** The progress of a task may exceed 1e9. */
-  wideProgress: 6,
   /** A snapshot has the shared fields of a run once. */
   runsInSnapshots: 6,
   /** The last node that `AssignTasks` names also delivers all further tasks. */
@@ -171,8 +147,6 @@ export const versionWith = {
   questionsAskedAgain: 7,
   /** A batch counts its failed attempts. */
   batchFailures: 7,
-  /** The timeout of an attempt doesn't count a pause of the whole cluster. */
-  extendedAttempts: 7,
   /** A landing needs the scope `approve`, and a worker that can land. */
   landings: 7,
   /** Tasks and batches have prompts and schemas of answers. A model gets only the tasks that are meant for it. */
@@ -183,22 +157,12 @@ export const versionWith = {
   sources: 7,
   /** `RetryTask` discards every failed step that the handler has not acted on. Before, it discards only a last one. */
   parallelFailuresRetried: 7,
-  /** Steps have attempts of their own, clean-up tasks, and names of any text. */
-  stepRetries: 7,
-  /** A new row may take the answer of a row of another batch. */
-  reusedAnswers: 7,
-  /** A batch keeps the number formats of its workbook's columns. */
-  columnFormats: 7,
   /** The loss of a task's first attempt doesn't count towards an outage of its queue. */
   firstLossesMakeNoOutage: 7,
   /** Tokens and join tokens name the machine that has made them. A machine's own join token ends with it. */
   rightsEndWithMachine: 8,
-  /** The leader checks the version that a renewal of a key names. */
-  conditionalRenewals: 8,
   /** A task may be for one agent alone. */
   addressedTasks: 8,
-  /** Nodes gossip the values of agents. A node of an earlier release would take their keys for a lie. */
-  agentValues: 8,
   /** A task keeps the model that has answered it, and a batch the models of its rows. */
   answeringModels: 8,
   /** A row keeps the exact values of its workbook's cells, and a trial the number of rows of its whole list. */
@@ -207,8 +171,6 @@ export const versionWith = {
   locks: 8,
   /** A task may have a `tracestate`. */
   tracestate: 8,
-  /** A node tells the leader its own side of a healed split. An earlier release would not read that message. */
-  toldSides: 9,
   /** An agent that is down is forgotten after a time. */
   forgottenAgents: 9,
   /** The permit to restart and the round of an upgrade are written also beyond the limits on keys. */
@@ -219,8 +181,6 @@ export const versionWith = {
   breakersByTask: 9,
   /** A member whose breaker has been open for its time may get the seat, which closes the breaker. */
   seatsAfterOpenTime: 9,
-  /** A schedule keeps a step such as `0/5` as it was given. A leader of an earlier release would end that schedule. */
-  openCronSteps: 9,
   /** The token of a worker's commands ends with the worker's token. */
   commandTokensEnd: 9,
 

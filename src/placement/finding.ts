@@ -17,7 +17,6 @@ const waits = [
   'split',
   'vote',
   'refused',
-  'upgrade',
 ] as const;
 /** Autopilot can't go on without a person. */
 const stops = ['no_spare', 'no_quorum', 'region_majority', 'too_many_changes', 'guard_lapsed'] as const;

@@ -31,7 +31,6 @@ export const agentSchema = pickFields(
   'learned',
   'evidence',
 )
-  .partial({ labels: true, concurrency: true, lastSeenMs: true, heardBy: true, ttlMs: true })
   .extend({ node: z.string().nullish() })
   .loose();
 export type AgentAnswer = z.infer<typeof agentSchema>;

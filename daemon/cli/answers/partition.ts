@@ -78,7 +78,7 @@ const reportSchema = pickFields(
   raft: pickFields(report.shape.raft, 'caughtUpEntries', 'snapshots').extend({ truncated: counted }),
   gossip: pickFields(report.shape.gossip, 'merged').extend({ conflicts: report.shape.gossip.shape.conflicts }),
   tasks: pickFields(report.shape.tasks, 'kept', 'requeued').extend({ fenced: counted }),
-  discarded: report.shape.discarded.default([]),
+  discarded: report.shape.discarded,
 });
 
 const splitSchema = pickFields(

@@ -113,7 +113,6 @@ class Feeder {
       sent += taken.created + taken.existed;
       existed += taken.existed;
       reused = batch.reused;
-      if (taken.warning !== undefined) this.#noteOnce(taken.warning);
       if (batch.startAt !== undefined) this.#noteOnce(`It starts at ${batch.startAt}`);
       if (sent === list.total) break;
       if (this.#order.wait && performance.now() >= this.#endMs)

@@ -173,7 +173,7 @@ function leaseOf({ state, leaseMs }: TaskAnswer, holder: AgentAnswer | undefined
 
 /** Says when the tasks of a patient agent move. */
 function patienceOf(
-  { id, status, holdMs, ttlMs = 0, lastSeenMs }: AgentAnswer,
+  { id, status, holdMs, ttlMs, lastSeenMs }: AgentAnswer,
   tasks: string,
   fate = outlastsTtl({ holdMs, ttlMs }) ? 'moves to the next agent that asks' : 'moves',
 ): string[] {
@@ -313,7 +313,7 @@ function offers(agents: readonly AgentAnswer[], swarm: unknown): string[] {
 
 /** Returns for example `builder-1 (4 of 4 tasks)`. */
 const nameWithLoad = ({ id, status, load, concurrency }: AgentAnswer): string =>
-  status === 'busy' && typeof load === 'number' && concurrency !== undefined ? `${id} (${load} of ${counted(concurrency, 'task')})` : id;
+  status === 'busy' && typeof load === 'number' ? `${id} (${load} of ${counted(concurrency, 'task')})` : id;
 
 export const few = (names: readonly string[]): string =>
   names.length === 0 ? 'none' : `${names.slice(0, 8).join(', ')}${names.length <= 8 ? '' : ` and ${names.length - 8} more`}`;

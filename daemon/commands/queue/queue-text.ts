@@ -38,7 +38,6 @@ export const queueSchema = pickFields(
   'level',
   'closed',
 )
-  .partial({ keepMs: true, agingMs: true, history: true })
   .extend({
     weights: z.record(text, number),
     budget: z.record(text, z.union([number, z.object({ limit: number, reserve: number })])).optional(),
@@ -104,8 +103,8 @@ export function queueText(queue: Queue): string {
       `${counted(breaker.failures, 'failure')}, open ${durationText(breaker.openMs)}, a trial each ${durationText(breaker.trialMs)}`,
     ],
     ['history', queue.history],
-    ['aging', agingMs === undefined ? undefined : agingMs === 0 ? 'never' : durationText(agingMs)],
-    ['ended', keepMs === undefined ? undefined : `kept for ${durationText(keepMs)}`],
+    ['aging', agingMs === 0 ? 'never' : durationText(agingMs)],
+    ['ended', `kept for ${durationText(keepMs)}`],
     ['dead', `keeps ${dead.keep === allDeadTasks ? 'all' : dead.keep} for ${durationText(dead.forMs)}`],
     ...warnings.map((warning): Fact => ['warning', warning]),
   ];

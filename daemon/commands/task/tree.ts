@@ -17,7 +17,7 @@ export const treeSchema = pickFields(treeAnswer, 'task', 'after', 'blocks', 'edg
   task: nodeSchema,
   after: z.array(nodeSchema),
   blocks: z.array(nodeSchema),
-  edges: z.array(edgeSchema).default([]),
+  edges: z.array(edgeSchema),
 });
 
 /** Levels that are drawn. Deeper lines would be mostly indentation. */

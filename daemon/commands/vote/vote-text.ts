@@ -26,9 +26,7 @@ export const voteSchema = pickFields(
   'notAfterMs',
   'ballots',
   'certificate',
-)
-  .partial({ minSupport: true })
-  .extend({ id: voteIdSchema, certificate: z.unknown().optional(), state: voteAnswer.shape.state });
+).extend({ id: voteIdSchema, certificate: z.unknown().optional(), state: voteAnswer.shape.state });
 export type VoteAnswer = z.infer<typeof voteSchema>;
 
 export const evidenceSchema = pickFields(itemOf(evidenceAnswer), 'kind', 'node', 'proposal', 'detail', 'isTransferable').loose();
@@ -70,7 +68,7 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
     ['from', nameOf(vote.proposer)],
     ['act by', ['evict', 'membership'].includes(vote.kind) ? 'if approved, until the next epoch' : expiryText(vote.notAfterMs)],
     ['result', outcome],
-    ['rule', `${vote.minSupport ?? vote.quorum} of ${vote.n} members; ${vote.f} may lie`],
+    ['rule', `${vote.minSupport} of ${vote.n} members; ${vote.f} may lie`],
     ...vote.ballots.map(({ node, choice }) => ['ballot', `${nameOf(node)}: ${choice ?? 'abstains'}`] as const),
   ];
   const above = isLong ? [...payload.split('\n').map((line) => `| ${visible(line, '\t')}`), ''] : [];

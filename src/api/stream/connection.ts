@@ -407,13 +407,8 @@ export class ClientConnection {
         check(beat);
         return this.#withMessages(id, await this.#beat(beat));
       }
-      case 'beats': {
-        const beats = r.list(maxSharedBeats, beatIn);
-        check();
-        const tryBeat = async (beat: Beat) => (await this.#beat(beat).catch((error: unknown) => logBug(error, this.#logger))) ?? null;
-        const answers = beats.map(async (beat) => (this.#caller.refusalOf('work', () => beat) ? null : tryBeat(beat)));
-        return this.#withMessages(id, await Promise.all(answers));
-      }
+      case 'beats':
+        return await this.#sharedBeats(id, r, check);
       case 'tbeat': {
         const [task, fence] = [r.name(taskId), r.int()];
         const report = taskReportIn(r);
@@ -424,18 +419,12 @@ export class ClientConnection {
       }
       case 'steps':
         return await this.#steps(id, r, check);
-      case 'claim': {
-        const claim = claimIn(r);
-        const { agent, generation } = claim.request;
-        await knowRegistration(node, generation);
-        check({ agent, generation });
-        if (signal?.aborted === true) return [];
-        this.#speaksFor(agent, generation);
-        const inTurn = this.#replies.inTurn.bind(this.#replies, id);
-        return claimFor(this.#caller, node, claim, signal, inTurn, this.#handovers);
-      }
+      case 'claim':
+        return await this.#claim(id, r, check, signal);
       case 'sub': {
-        const [from, kinds, ts] = [r.int(), r.texts(32, 16), r.int()];
+        const from = r.int();
+        const kinds = r.texts(32, 16);
+        const ts = r.int();
         check();
         return await this.#subscribe(id, { from, ts, kinds });
       }
@@ -455,6 +444,27 @@ export class ClientConnection {
       default:
         return check();
     }
+  }
+
+  /** Answers the heartbeats of several agents. A heartbeat that fails gets null, and its agent sends it again alone. */
+  async #sharedBeats(id: number, r: FieldReader, check: () => void): Promise<unknown> {
+    const beats = r.list(maxSharedBeats, beatIn);
+    check();
+    const tryBeat = async (beat: Beat) => (await this.#beat(beat).catch((error: unknown) => logBug(error, this.#logger))) ?? null;
+    const answers = beats.map(async (beat) => (this.#caller.refusalOf('work', () => beat) ? null : tryBeat(beat)));
+    return this.#withMessages(id, await Promise.all(answers));
+  }
+
+  async #claim(id: number, r: FieldReader, check: (subject: Subject) => void, signal: AbortSignal | undefined): Promise<unknown> {
+    const node = this.#node;
+    const claim = claimIn(r);
+    const { agent, generation } = claim.request;
+    await knowRegistration(node, generation);
+    check({ agent, generation });
+    if (signal?.aborted === true) return [];
+    this.#speaksFor(agent, generation);
+    const inTurn = this.#replies.inTurn.bind(this.#replies, id);
+    return claimFor(this.#caller, node, claim, signal, inTurn, this.#handovers);
   }
 
   async #steps(id: number, r: FieldReader, check: (subject?: Subject) => void): Promise<unknown> {

@@ -49,7 +49,7 @@ export const agentCalls = (via: Requester, sendBeat: SendBeat) => ({
    * Waits up to `waitMs` (an hour at most) for tasks, only of these types if any are given. Aborting the signal
    * withdraws the claim at the node; tasks assigned just before are still returned.
    */
-  claim: async (id: string, generation: number, wanted: ClaimOptions, options: CallOptions = {}): Promise<readonly ClaimedTask[]> => {
+  claim: async (id: string, generation: number, wanted: ClaimOptions = {}, options: CallOptions = {}): Promise<readonly ClaimedTask[]> => {
     const { max = 1, waitMs = 0, types = null, maxText = null } = wanted;
     const limits = { signal: options.signal, cell: options.cell, timeoutMs: waitMs + (options.timeoutMs ?? via.timeoutMs) };
     return tasksOf(await via.request<ClaimedRun<ClaimedTask>[]>('claim', [id, generation, max, waitMs, types, maxText, 'runs'], limits));

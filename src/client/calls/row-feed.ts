@@ -31,7 +31,6 @@ export interface TakenRows {
   readonly created: number;
   readonly existed: number;
   readonly cursor: string;
-  readonly warning?: string | undefined;
 }
 
 /** Sends a list to `POST /v1/batches/ID/rows` part by part, and yields each answer. A node may take less. */

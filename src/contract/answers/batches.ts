@@ -79,7 +79,6 @@ export const submittedRowsAnswer = z.object({
   existed: count.describe('payloads at the beginning that were submitted before'),
   cursor: text.describe('send it with the payloads that follow those created and existing'),
   batch: batchAnswer,
-  warning: text.optional().describe('a part of the request that the cluster has not kept'),
 });
 
 export const changedRowsAnswer = z.object({

@@ -3,7 +3,7 @@ import { nonceOf } from '../../core/random.ts';
 import type { Sizes } from '../../core/sizes.ts';
 import { priceOfCertificate, prices } from '../../intake/budgets.ts';
 import { members } from '../../raft/configuration.ts';
-import { type Command } from '../../state/commands.ts';
+import type { Command } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { floorVersion } from '../../state/versions.ts';
 import type { StateEvent } from '../../tasks/events.ts';
@@ -41,6 +41,9 @@ export interface LeaderParts {
   readonly divergence: Divergence;
   readonly snapshots: SnapshotKeeper;
 }
+
+/** The duty of a node as the leader: none, only raising the state version to the floor, or all the work. */
+type Duty = 'none' | 'raising' | 'working';
 
 /** How long a node may lack the entry that assigns a task to it before others get the task. */
 const lagMs = 5000;
@@ -82,8 +85,7 @@ export class Leader {
   readonly #upgrade: Upgrade;
   readonly #propose: Propose;
   #hasProposedKey = false;
-  /** True while this node serves as the leader, and its state has reached the floor. */
-  #isWorking = false;
+  #duty: Duty = 'none';
   /** Questions that wait, and the index that must be applied before each. */
   #early: { readonly from: NodeId; readonly id: number; readonly question: Question; readonly index: LogIndex }[] = [];
 
@@ -143,8 +145,8 @@ export class Leader {
 
   #beginWork(nowMs: number): void {
     const { id, raft, applier, placing } = this.#context;
-    if (applier.state.version < floorVersion) return;
-    this.#isWorking = true;
+    this.#duty = applier.state.version < floorVersion ? 'raising' : 'working';
+    if (this.#duty === 'raising') return;
     this.#propose({ op: 'BeginTerm', node: id, name: placing?.infoOf(id)?.name ?? id, term: raft.term });
     this.#dispatch.begin(applier.state, nowMs);
     this.#keyTimers.begin();
@@ -153,7 +155,7 @@ export class Leader {
 
   /** Stops serving. Clients retry with the next leader. */
   end(): void {
-    this.#isWorking = false;
+    this.#duty = 'none';
     this.#hasProposedKey = false;
     this.#dispatch = new Dispatch(this.#dispatchParts);
     this.memory.forget();
@@ -176,7 +178,7 @@ export class Leader {
 
   /** Begins an audit. Returns its index, or undefined if this node can't propose one. */
   audit(): LogIndex | undefined {
-    return this.#isWorking ? this.#propose(auditCommand) : undefined;
+    return this.#duty === 'working' ? this.#propose(auditCommand) : undefined;
   }
 
   /** Drops the waiting questions, because this node doesn't lead any more. */
@@ -305,7 +307,7 @@ export class Leader {
   /** Matches tasks with free agents. */
   schedule(nowMs: number): void {
     const { applier, room } = this.#context;
-    if (!this.#isWorking || this.#upgrade.isRaising || !this.#dispatch.needsSchedule(applier.state)) return;
+    if (this.#duty !== 'working' || this.#upgrade.isRaising || !this.#dispatch.needsSchedule(applier.state)) return;
     // Without room for results, attempts would only lengthen the histories of their tasks.
     const propose = (command: Command) => (command.op === 'AssignTasks' && room.ofCluster === 2 ? undefined : this.#propose(command));
     const ts = this.#parts.pipeline.now();
@@ -325,19 +327,18 @@ export class Leader {
     if (proposed.length === 0) return;
     const { applier } = this.#context;
     for (const { commands } of proposed) for (const command of commands) this.#onRecord(command);
-    if (this.#isWorking) this.#dispatch.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
+    if (this.#duty === 'working') this.#dispatch.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
   }
 
   /**
    * Handles silent agents, expired leases, membership changes, upgrades and audits. Called once per heartbeat interval.
    */
   patrol(nowMs: number): void {
-    const { leader, applier } = this.#context;
+    const { state } = this.#context.applier;
     const { pipeline, divergence } = this.#parts;
     this.autopilot.patrol(nowMs);
-    if (!leader.isServing) return;
-    const { state } = applier;
-    if (!this.#isWorking) {
+    if (this.#duty === 'none') return;
+    if (this.#duty === 'raising') {
       this.#membership.patrol(state.members, nowMs);
       this.#upgrade.patrol(nowMs);
       return;
@@ -416,7 +417,7 @@ export class Leader {
     this.memory.onApplied(events, this.#context.applier.state.queues);
     if (!this.#context.leader.isServing) return;
     this.#commitTimes.note(this.#context.raft.commitIndex, nowMs);
-    if (this.#isWorking) {
+    if (this.#duty === 'working') {
       this.#keyTimers.onApplied(events, nowMs);
       this.#ticketTimers.onApplied(events, nowMs);
       this.#dispatch.onApplied(events, this.#context.applier.state, nowMs);

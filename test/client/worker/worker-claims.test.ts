@@ -90,7 +90,7 @@ describe('client: claims of a worker', () => {
       for (let i = 0; i < 120; i++) cluster.apply(submission({ task: taskId(`t${i}`), type: 't', payload: `"${'x'.repeat(20_000)}"` }));
       const asked: number[] = [];
       const { claim } = client.agents;
-      client.agents.claim = (...given) => (asked.push((given[2].maxText ?? Infinity) / 1024), claim(...given));
+      client.agents.claim = (...given) => (asked.push((given[2]?.maxText ?? Infinity) / 1024), claim(...given));
       cluster.travelMs = travelMs;
 
       await cluster.outcome(

@@ -14,6 +14,7 @@ const report = {
   raft: { caughtUpEntries: 7, truncated: [], snapshots: 0 },
   gossip: { merged: 0, conflicts: [] },
   tasks: { kept: 1, fenced: [], requeued: 0 },
+  discarded: [],
   notes: ['a <note>'],
 };
 
