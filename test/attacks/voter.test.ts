@@ -100,7 +100,7 @@ describe('attacks: a voter that lies', function () {
     server.close();
   });
 
-  it('leads no node to a term to which the others cannot follow', async () => {
+  it('leads no node to a term to which the others cannot follow @soak', async () => {
     const messages = [1, 2, 3, 4].map((i) => laterAnswer(i * 2 ** 20));
 
     // Only a leader stands again for one voter, and only after a pause.

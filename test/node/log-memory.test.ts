@@ -23,7 +23,7 @@ async function heldBytes(): Promise<number> {
 }
 
 describe('node: the log that a start has read @slow', () => {
-  it('leaves the memory when newer entries follow', async function () {
+  it('leaves the memory when newer entries follow @soak', async function () {
     this.timeout(60_000);
     const config = await soleNode(await freePorts(1), () => {});
     const first = await startNode(config);

@@ -2,6 +2,7 @@
 //
 //   cluster  the folders whose tests need real processes and sockets
 //   sim      the folder of long simulations
+//   soak     any other test with `@slow` and `@soak` in its title, which CI leaves out
 //   slow     any other test with `@slow` in its title, or in that of a `describe` around it
 //   unit     the rest, which `npm test` runs
 //
@@ -35,7 +36,8 @@ const shared = {
 module.exports = {
   cluster: { ...shared, spec: clusterFiles, timeout: 60_000 },
   sim: { ...shared, spec: simFiles },
-  slow: { ...shared, spec: otherFiles, grep: '@slow' },
+  soak: { ...shared, spec: otherFiles, grep: '^(?=[^]*@soak)[^]*@slow' },
+  slow: { ...shared, spec: otherFiles, grep: '^(?![^]*@soak)[^]*@slow' },
   unit: {
     ...shared,
     spec: otherFiles,

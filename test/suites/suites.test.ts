@@ -25,18 +25,18 @@ const suitesIn = (text = ''): readonly Suite[] =>
     .map((file) => load(file) as Suite);
 
 describe('the suites', () => {
-  for (const [name, text] of [
-    ['.ci/run', textOf('.ci/run')],
-    ['.ci/all', textOf('.ci/all')],
-  ])
+  for (const [name, titles] of [
+    ['.ci/run', ['a test', 'a @slow test']],
+    ['.ci/all', ['a test', 'a @slow test', 'a @slow test @soak']],
+  ] as const)
     it(`of ${name} run each test of each test file exactly once`, () => {
-      const suites = suitesIn(text);
+      const suites = suitesIn(textOf(name));
       const files = sources.filter((file) => file.endsWith('.test.ts')).map((file) => `dist/test/${file.replace(/ts$/, 'js')}`);
       const runsOf = (file: string, title: string): number =>
         suites.filter(({ spec, grep = '' }) => spec.includes(file) && new RegExp(grep).test(title)).length;
 
       expect(files).to.include('dist/test/suites/suites.test.js');
-      expect(files.filter((file) => runsOf(file, 'a test') !== 1 || runsOf(file, 'a @slow test') !== 1)).to.deep.equal([]);
+      expect(files.filter((file) => titles.some((title) => runsOf(file, title) !== 1))).to.deep.equal([]);
     });
 
   it('leave out no tests in a file of another name', () => {

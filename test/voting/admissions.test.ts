@@ -72,7 +72,7 @@ describe("votes: a liar's votes on the members @slow", () => {
     expect(network.evict()).to.equal('approve');
   });
 
-  it('end, and stay known, although all members have forgotten later votes of the liar @slow', () => {
+  it('end, and stay known, although all members have forgotten later votes of the liar @slow @soak', () => {
     const network = new Attacked();
     const ended = network.proposeChange([0, 1, 2], renewal, { timeoutMs: 100 });
     const traps = [network.proposeChange([0], renewal), network.proposeChange([1], eviction)];

@@ -93,7 +93,7 @@ describe('votes: the certificates that a node keeps', () => {
     expect(numbers).to.deep.equal([Number.MAX_SAFE_INTEGER, 0]);
   });
 
-  it('are bounded by their bytes, and a flood of large ones displaces none of other members @slow', () => {
+  it('are bounded by their bytes, and a flood of large ones displaces none of other members @slow @soak', () => {
     const electorate = new Electorate(4);
     const flush = new Flush();
     const boot = new Boot(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, flush);

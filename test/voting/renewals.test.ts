@@ -202,7 +202,7 @@ describe('node: votes that their epoch left undecided', () => {
     expect(network.votes(1).isVoid(id)).to.equal(true);
   });
 
-  it('end no node, even if liars have filled their room with tiny payloads @slow', function () {
+  it('end no node, even if liars have filled their room with tiny payloads @slow @soak', function () {
     this.timeout(60_000);
     const network = new VoteNetwork(10);
     for (const member of [1, 2, 3, 4, 5, 6]) network.kill(member);

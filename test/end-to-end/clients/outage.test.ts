@@ -21,7 +21,7 @@ def handle(task, ctx):
 worker.run()`;
 
 describe('end to end: the only node stops for longer than a lease', () => {
-  it('costs the running tasks of both libraries no attempt', async function () {
+  it('costs the running tasks of both libraries no attempt @soak', async function () {
     this.timeout(120_000);
     const cluster = await ProcessCluster.up(1);
     await using client = createClient({ endpoints: cluster.endpoints });

@@ -12,7 +12,7 @@ describe('end to end: autopilot', function () {
 
   after(() => cluster?.down());
 
-  it('alerts without a spare, advises, and then exchanges a dead voter by a certificate; the voter returns as a spare', async () => {
+  it('alerts without a spare, advises, and then exchanges a dead voter by a certificate; the voter returns as a spare @soak', async () => {
     const up = await ProcessCluster.up(4, ...flags);
     cluster = up;
     const leader = await up.leader();

@@ -24,7 +24,7 @@ describe('end to end: a cluster of real processes', function () {
 
   after(() => cluster.down());
 
-  it('loses no acknowledged write and completes no task twice when nodes are killed with kill -9 under load', async () => {
+  it('loses no acknowledged write and completes no task twice when nodes are killed with kill -9 under load @soak', async () => {
     const client = createClient({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
     const acknowledged = new Map<string, string>();
     const stop = new AbortController();

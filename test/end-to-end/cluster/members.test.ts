@@ -77,7 +77,7 @@ describe('end to end: members that come, move and go', function () {
     await until('the founder to be whole', async () => (await statusOf('node-1'))?.['lost'] === null || undefined);
   });
 
-  it('all nodes at new addresses find each other through one that --join names, and announce them', async function () {
+  it('all nodes at new addresses find each other through one that --join names, and announce them @soak', async function () {
     // Other systems have only one loopback address.
     if (process.platform !== 'linux') this.skip();
     await daemons.kill(...names);

@@ -16,7 +16,7 @@ async function shows(host: Host, line: string, wanted: RegExp): Promise<void> {
   }).catch((error: unknown) => expect.fail(`${String(error)}, but it shows:\n${last.out}\n${last.err}`));
 }
 
-describe('end to end: one pasted line for each machine', function () {
+describe('end to end: one pasted line for each machine @soak', function () {
   this.timeout(240_000);
   let [lan, laptop, box, desk, attic] = [] as unknown as [Lan, Host, Host, Host, Host];
   const started = async () => (await box.must('sort started')).split('\n');

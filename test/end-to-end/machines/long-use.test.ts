@@ -29,7 +29,7 @@ function install(folder: string): string {
   return join(folder, 'bin/quorate.js');
 }
 
-describe('end to end: a machine that is in use for months', function () {
+describe('end to end: a machine that is in use for months @soak', function () {
   this.timeout(120_000);
   let machine: OwnMachine;
   const data = (path: string): string => join(machine.home, '.local/share/quorate', path);

@@ -217,7 +217,7 @@ describe('end to end: drawn sequences of join, leave, revoke, down and up', func
     if (process.getuid?.() !== 0) this.skip();
   });
 
-  it('say what is true, and strand no worker', () => play(firstSeed, 6));
+  it('say what is true, and strand no worker @soak', () => play(firstSeed, 6));
 
   for (let seed = firstSeed + 1; seed <= firstSeed + Number(process.env['SEEDS'] ?? 3); seed++)
     it(`do so for the 20 commands of seed ${seed} @soak`, () => play(seed, 20));

@@ -12,7 +12,7 @@ const changed = (line: string, fields: Partial<Invitation>) => `quorate join ${i
 const get = (url: string, headers = {}) =>
   `node -e 'http.get("${url}", { headers: ${JSON.stringify(headers)} }, (r) => { console.log(r.statusCode, r.headers.location ?? ""); r.destroy(); })'`;
 
-describe('end to end: the commands of a machine', function () {
+describe('end to end: the commands of a machine @soak', function () {
   this.timeout(120_000);
   let [lan, laptop, other] = [] as unknown as [Lan, Host, Host];
 

@@ -24,7 +24,7 @@ def handle(task, ctx):
         pass
 worker.run()`;
 
-describe('end to end: a night', function () {
+describe('end to end: a night @soak', function () {
   this.timeout(300_000);
   let folder: string;
   let cluster: ProcessCluster;

@@ -106,7 +106,7 @@ describe('end to end: a full disk', function () {
   });
   after(() => disks.stop());
 
-  it('refuses new keys and says which node it is, reads and deletes, and takes keys again once there is room', async () => {
+  it('refuses new keys and says which node it is, reads and deletes, and takes keys again once there is room @soak', async () => {
     const [base = ''] = disks.endpoints;
 
     const { written, refusal } = await fill(base);

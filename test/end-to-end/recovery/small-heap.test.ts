@@ -19,7 +19,7 @@ describe("end to end: a follower whose heap has no room for the leader's state b
     removeDirectory(directory);
   });
 
-  it('starts again within its process, and then has the state', async () => {
+  it('starts again within its process, and then has the state @soak', async () => {
     directory = makeDirectory();
     const port = await freePorts(6);
     await run('cluster', 'init', '--dir', directory, '--nodes', '3', '--http-port', String(port), '--peer-port', String(port + 3));

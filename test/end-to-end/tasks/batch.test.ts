@@ -71,7 +71,7 @@ describe('end to end: a batch of 10,000 on three daemons', () => {
       .map((line) => line.split(',', 4).join());
   }
 
-  it('gives the same whole table at every node, after leaders and the submitter were killed and a disk was lost', async () => {
+  it('gives the same whole table at every node, after leaders and the submitter were killed and a disk was lost @soak', async () => {
     const file = join(cluster.directory, 'customers.csv');
     writeFileSync(file, ['zip', ...zips].join('\r\n'));
     const submit = [...'task submit look --id spring --queue research --max-attempts 20 --wait --from'.split(' '), file, ...at()];

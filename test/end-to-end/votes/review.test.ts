@@ -221,7 +221,7 @@ describe('end to end: reviews and signed approvals of changes', function () {
     expect(sh('remote.git', 'git log -1 --format=%P main')).to.equal(`${base} ${commit}`);
   });
 
-  it('merges a revision in place of the approved change, and its judge hears every request', async () => {
+  it('merges a revision in place of the approved change, and its judge hears every request @soak', async () => {
     await served(api('tasks'), posting({ id: 'draft', type: 'sign' }));
     let change = await changeOf('draft');
     for (const request of ['Add this.', 'Add that.']) {
@@ -238,7 +238,7 @@ describe('end to end: reviews and signed approvals of changes', function () {
     expect(readFileSync(at(`asked-${vote}`), 'utf8')).to.match(/Add this\..*Add that\./s);
   });
 
-  it('lands the signed commit itself, and a resolution only after a vote of its own', async () => {
+  it('lands the signed commit itself, and a resolution only after a vote of its own @soak', async () => {
     const ids = ['rival-1', 'rival-2'];
     const land = () => cli('land', ...ids, '--onto', 'main', '--accept-resolutions', '--wait');
     const approve = async (id: string): Promise<string> => {

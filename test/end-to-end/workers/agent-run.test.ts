@@ -191,7 +191,7 @@ describe('agent run, as a process', () => {
       await worker.says('stopping');
     }
 
-    it('lets a task of 15 s finish within its --grace', async () => {
+    it('lets a task of 15 s finish within its --grace @soak', async () => {
       await stopDuring('sleep 15; echo done', '1h');
 
       expect(await worker.exited).to.deep.equal([0, null]);

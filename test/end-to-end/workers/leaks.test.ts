@@ -114,7 +114,7 @@ const slackBytes = 250_000;
         return expectFlatWorker(10, ['--preset', 'claude', '--worktree']);
       });
 
-      it('of a model', async () => {
+      it('of a model @soak', async () => {
         const model = new ScriptedModel(() => ({ content: '{"score":1}' }));
         const flags = ['--model', 'm', '--base-url', await model.start()];
         // This worker grows by 200 kB in its first 500 tasks, and no more after them.

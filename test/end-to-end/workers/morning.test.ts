@@ -22,7 +22,7 @@ case "$QUORATE_TASK_ID" in
 esac`;
 
 // The tests tell one story. Ended tasks are only in the history.
-describe('end to end: the morning after a batch of changes', function () {
+describe('end to end: the morning after a batch of changes @soak', function () {
   this.timeout(180_000);
   let cluster: ProcessCluster;
   let browser: Browser;

@@ -236,7 +236,7 @@ describe('end to end: --sandbox, with real bubblewrap as an ordinary user', func
     expect(log).to.contain(`add --sandbox-read ${lan.folder}/odd or`);
   });
 
-  it("gives commands outside the sandbox a token that can't approve, land, vote or administer", async () => {
+  it("gives commands outside the sandbox a token that can't approve, land, vote or administer @soak", async () => {
     const tries = {
       read: 'quorate task list',
       python: 'cd $PACKAGE/sdk; python3 -B -c "import quorate; quorate.Client().request(\\"GET\\", \\"/v1/tokens\\")"',

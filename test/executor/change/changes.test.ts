@@ -275,7 +275,7 @@ describe('agent run --worktree @slow', function () {
     expect(String(await fileOf('t', 'own-change.patch'))).to.equal('harmless');
   });
 
-  it('works on a dozen changes at once, and warns only that the cluster has no tokens', async () => {
+  it('works on a dozen changes at once, and warns only that the cluster has no tokens @soak', async () => {
     const ids = Array.from({ length: 12 }, (_, at) => `t${at}`);
     const exec = 'echo $QUORATE_TASK_ID | tee -a "$ROOT/log" >> own; until [ $(wc -l < "$ROOT/log") -eq 12 ]; do sleep 0.2; done';
     const worker = start(shop.first, exec, '--concurrency', '12');

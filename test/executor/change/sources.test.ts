@@ -15,7 +15,7 @@ import {
   useWorkshop,
 } from '../../support/executor/workshop.ts';
 
-describe('agent run --worktree: a change knows where it belongs @slow', () => {
+describe('agent run --worktree: a change knows where it belongs @slow @soak', () => {
   useWorkshop();
 
   function blog(): string {

@@ -17,7 +17,7 @@ import {
   useWorkshop,
 } from '../../support/executor/workshop.ts';
 
-describe('agent run --worktree: a verdict is about the commit @slow', () => {
+describe('agent run --worktree: a verdict is about the commit @slow @soak', () => {
   useWorkshop();
 
   const upgrade = ['--setup', 'cp price.txt built', '--check', 'grep -v 2 built'];

@@ -40,7 +40,7 @@ function personPushes(files: Record<string, string>): void {
 describe('landing @slow', () => {
   useWorkshop();
 
-  it('lands in row order, has misfits resolved, begins again after a push by a person, and clears its refs', async () => {
+  it('lands in row order, has misfits resolved, begins again after a push by a person, and clears its refs @soak', async () => {
     await worker(shop.first, '--push', 'origin', '--types', 'fix');
     await approvedNight('echo 2 >> price.txt; touch cat', 'echo 3 >> price.txt', 'touch dog', 'touch bad', 'touch last');
     await line('task review night-4 --reject');
@@ -113,7 +113,7 @@ describe('landing @slow', () => {
     expect(subjects()).to.deep.equal(['Add files', 'echo 2 >> price.txt', 'Add files']);
   });
 
-  it('says that a reset has taken landed changes away, and lands them again from their diffs in another clone', async () => {
+  it('says that a reset has taken landed changes away, and lands them again from their diffs in another clone @soak', async () => {
     const first = await worker(shop.first, '--push', 'origin');
     await approvedNight('touch one', 'touch two', 'touch three');
     await land();
@@ -158,7 +158,7 @@ describe('landing @slow', () => {
     expect(err).to.contain('conflicts with main, in price.txt').and.contain('merged into release; submit a new task');
   });
 
-  it('gives a fresh clone the content of the first file of Git LFS', async () => {
+  it('gives a fresh clone the content of the first file of Git LFS @soak', async () => {
     shop.git(shop.root, 'lfs', 'install', '--skip-repo');
     const first = await worker(shop.first, '--push', 'origin');
     await approvedNight(`echo '*.bin filter=lfs -text' > .gitattributes; echo content > a.bin`);
@@ -192,7 +192,7 @@ describe('landing @slow', () => {
       .and.contain('Fixes (see #12) (skip ci)');
   });
 
-  it("has a resolution approved by its own diff, and without --push leaves the user's checkout alone", async () => {
+  it("has a resolution approved by its own diff, and without --push leaves the user's checkout alone @soak", async () => {
     await worker(shop.first);
     await approvedNight('echo 2 >> price.txt', 'echo 3 >> price.txt; echo x > approved');
     script('mend', keepBoth);
@@ -221,7 +221,7 @@ describe('landing @slow', () => {
     expect(shop.git(shop.first, 'diff', '--name-only', 'HEAD@{1}'), 'the dropped commit stays out').to.equal('other');
   });
 
-  it('offers no merge that fails the check, and lets a further change fix that', async () => {
+  it('offers no merge that fails the check, and lets a further change fix that @soak', async () => {
     await worker(shop.first);
     await approvedNight('touch cat');
     await land();
@@ -240,7 +240,7 @@ describe('landing @slow', () => {
     expect(shop.git(shop.first, 'ls-files', 'cat', 'dog', 'hound')).to.equal('cat\nhound');
   });
 
-  it('has a person approve a resolution that removes a landed file, and then names the loss', async () => {
+  it('has a person approve a resolution that removes a landed file, and then names the loss @soak', async () => {
     await worker(shop.first, '--push', 'origin');
     await approvedNight('touch cat', 'touch dog');
     script('mend', 'rm cat');
@@ -285,7 +285,7 @@ describe('landing @slow', () => {
     expect(await diffOf((await changeOf('night-1')).revision)).to.match(/b\/price\.txt\nnew file/);
   });
 
-  it('waits while the target is red, and gives a tool three rounds for its conflict', async () => {
+  it('waits while the target is red, and gives a tool three rounds for its conflict @soak', async () => {
     await worker(shop.first, '--push', 'origin');
     await approvedNight('echo 2 >> price.txt', 'touch last');
     personPushes({ red: '', 'price.txt': '1\n9\n' });
@@ -301,7 +301,7 @@ describe('landing @slow', () => {
     expect(err).to.contain('1 of 2 changes have not landed').and.contain('conflict markers');
   });
 
-  it('has the conflict of the change that mends a red target resolved, and spends one turn on any other', async () => {
+  it('has the conflict of the change that mends a red target resolved, and spends one turn on any other @soak', async () => {
     personPushes({ 'other.txt': '1\n' });
     shop.git(shop.first, 'pull', '--ff-only');
     await worker(shop.first, '--push', 'origin');

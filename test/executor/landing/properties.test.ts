@@ -232,7 +232,7 @@ const plots: readonly (readonly [name: string, plot: Plot, pushes?: boolean])[] 
   ],
 ];
 
-describe('landing: seeded worlds @slow', () => {
+describe('landing: seeded worlds @slow @soak', () => {
   let node: LocalNode;
   let client: QuorateClient;
   let restore: () => void;

@@ -115,7 +115,7 @@ describe('pull requests at a real Gitea @slow', () => {
     expect(failures?.text.match(/first|second/g)).to.have.members(['first', 'second']);
   });
 
-  it("lead into a protected main, with revisions for a writer's comment and a failed status", async () => {
+  it("lead into a protected main, with revisions for a writer's comment and a failed status @soak", async () => {
     const [{ must, ask, url, tokens }, repo] = [gitea, '/repos/owner/shop'];
     await must('owner', 'POST', '/user/repos', { name: 'shop' });
     await must('owner', 'PUT', `${repo}/collaborators/writer`, { permission: 'write' });
@@ -178,7 +178,7 @@ describe("pull requests at a mock that follows GitHub's description @slow", () =
   afterEach(() => github.close());
   useWorkshop();
 
-  it('opens one despite a crash, waits out a rate limit, and revises three times', async () => {
+  it('opens one despite a crash, waits out a rate limit, and revises three times @soak', async () => {
     const flags = ['--forge', 'github', '--forge-url', api];
     const crashing = worker('secret-token', ...flags);
     const branches: string[] = [];
@@ -231,7 +231,7 @@ describe("pull requests at a mock that follows GitHub's description @slow", () =
     expect(github.calls.map(({ status }) => status)).to.include(304);
   });
 
-  it('opens the others if the remote refuses one branch, and opens another after a reset has undone a merge', async () => {
+  it('opens the others if the remote refuses one branch, and opens another after a reset has undone a merge @soak', async () => {
     worker('secret-token', '--forge', 'github', '--forge-url', api);
     const pulls: { number: number; state: string; head: { ref: string; sha: string }; merged_at?: string }[] = [];
     const shown = (pull: (typeof pulls)[number] | undefined) => ({
@@ -262,7 +262,7 @@ describe("pull requests at a mock that follows GitHub's description @slow", () =
     expect(await pullOf('night-2')).to.include({ number: 2 });
   });
 
-  it('waits while the merge queue locks its branch, and ends as merged', async () => {
+  it('waits while the merge queue locks its branch, and ends as merged @soak', async () => {
     const started = worker('secret-token', '--forge', 'github', '--forge-url', api);
     const pulls: Record<string, unknown>[] = [];
     const comments: object[] = [];

@@ -507,7 +507,7 @@ describe('replica: the way of commands into the log', () => {
     }
   });
 
-  it('a client that always writes more than its share gets its full share done, also if the cluster is slow @slow', () => {
+  it('a client that always writes more than its share gets its full share done, also if the cluster is slow @slow @soak', () => {
     for (const [bytes, perRound] of [
       [2 ** 16, 10],
       [100, 100],

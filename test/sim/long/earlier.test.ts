@@ -29,7 +29,7 @@ describe('sim run --earlier', () => {
   const sim = (...args: readonly string[]) => spawnSync(process.execPath, [quorate, 'sim', 'run', ...args], { encoding: 'utf8' });
   const resultOf = (...args: readonly string[]) => JSON.parse(sim(...args, '--steps', '5000', '-o', 'json').stdout) as RunResult;
 
-  it('takes the same course beside an equal build, also with users of the client library', () => {
+  it('takes the same course beside an equal build, also with users of the client library @soak', () => {
     const { verdict, traceHash } = resultOf('shipped-clients', '--earlier', folder);
 
     expect(verdict).to.equal('ok');

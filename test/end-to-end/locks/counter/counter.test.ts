@@ -135,7 +135,7 @@ describe('end to end: twenty processes in three languages raise one counter unde
     return { lost: ledger.acknowledged.length + ledger.proven.length - count, isLinearizable: ledger.isLinearizable };
   }
 
-  it('loses no raise with fenced writes, while leaders and holders are killed, frozen and cut off', async () => {
+  it('loses no raise with fenced writes, while leaders and holders are killed, frozen and cut off @soak', async () => {
     const outcome = await raiseDuring('fenced', async (faults) => {
       expect(await faults.outlive('Python', 'frozen')).to.equal('refused');
       expect(await faults.outlive('TypeScript', 'cutOff')).to.equal('refused');
