@@ -14,10 +14,7 @@ export function setFixedFlags(): void {
   if (!isTuned) return;
   // A request lives for a commit. V8 takes that for long, and would put all later ones where it rarely collects.
   setFlagsFromString('--no-allocation-site-pretenuring');
-  // With fewer copies of functions and loops to compile, a new node reaches its speed sooner (decision 24).
-  setFlagsFromString('--max-inlined-bytecode-size-cumulative=120 --no-turbo-loop-peeling');
-  // A node runs most of its code only once a turn. By default, V8's quick compilers wait for many more calls.
-  setFlagsFromString('--baseline-batch-compilation-threshold=512');
+  // A node runs most of its code only once a turn. By default, V8's quick compiler Maglev waits for many more calls.
   setFlagsFromString('--invocation-count-for-maglev=100 --minimum-invocations-after-ic-update=100');
 }
 

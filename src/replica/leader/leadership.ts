@@ -327,7 +327,8 @@ export class Leader {
     if (proposed.length === 0) return;
     const { applier } = this.#context;
     for (const { commands } of proposed) for (const command of commands) this.#onRecord(command);
-    if (this.#duty === 'working') this.#dispatch.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
+    if (this.#duty === 'working')
+      this.#dispatch.onProposed(proposed, applier.state, nowMs, this.#upgrade.isRaising ? undefined : this.#propose);
   }
 
   /**
