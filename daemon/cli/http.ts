@@ -192,6 +192,15 @@ export class Http {
       fail(error);
     }
   }
+
+  /** Streams the server-sent events of another path, and resumes them at another node. */
+  async *follow(path: string, query: HttpQuery): AsyncGenerator<ServerEvent> {
+    try {
+      yield* this.#lasting.events(path, query);
+    } catch (error) {
+      fail(error);
+    }
+  }
 }
 
 /** Whether a repeat of the request may succeed. */

@@ -38,8 +38,8 @@ export const noteTo = ({ err }: Pick<Context, 'err'>, text: string): void => err
 export const fieldText = (name: string, value: unknown): string =>
   `${name}=${typeof value === 'string' && !/[\p{Cc}"=]| {2}/u.test(value) ? value : JSON.stringify(value)}`;
 
-/** Formats a table without borders, which is easy to read and to cut. */
-export function tableText(head: readonly string[], rows: readonly (readonly string[])[], colors: Colors): string {
+/** Formats a table without borders, which is easy to read and to cut. `kept` as in `visible`. */
+export function tableText(head: readonly string[], rows: readonly (readonly string[])[], colors: Colors, kept = ''): string {
   const chars = Object.fromEntries(
     [
       'top',
@@ -61,7 +61,7 @@ export function tableText(head: readonly string[], rows: readonly (readonly stri
   const table = new Table({ chars: { ...chars, middle: '  ' }, style: { head: [], border: [], 'padding-left': 0, 'padding-right': 0 } });
   table.push(
     head.map((title) => colors.bold(title)),
-    ...rows.map((row) => row.map((cell) => visible(cell))),
+    ...rows.map((row) => row.map((cell) => visible(cell, kept))),
   );
   return `${table
     .toString()
@@ -106,10 +106,10 @@ export class Printer {
   }
 
   /** Prints a list. `whole` is the complete answer, for `-o json`. */
-  rows<T>(whole: unknown, items: readonly T[], head: readonly string[], row: (item: T) => readonly string[]): void {
+  rows<T>(whole: unknown, items: readonly T[], head: readonly string[], row: (item: T) => readonly string[], kept = ''): void {
     if (this.format === 'json') this.line(JSON.stringify(whole, undefined, 2));
     else if (this.format === 'ndjson') for (const item of itemsIn(whole) ?? items) this.line(JSON.stringify(item));
-    else this.line(tableText(head, items.map(row), this.colors));
+    else this.line(tableText(head, items.map(row), this.colors, kept));
   }
 
   /** Tells the user that a list has more pages, and how to get the next one. */

@@ -8,6 +8,7 @@ import { fieldText } from '../cli/output.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { wholeTaskId, wholeVoteId } from '../cli/short-ids.ts';
 import { watched } from '../cli/watch.ts';
+import { watchFamily } from './task/watch.ts';
 
 const eventTypes = [
   'task',
@@ -56,17 +57,19 @@ const wholeIds: Readonly<Record<string, typeof wholeTaskId>> = { task: wholeTask
 /** `task watch`, `agent watch`, `group watch`, `vote watch`. */
 export function addWatch(parent: Command, context: Context, kind: 'task' | 'agent' | 'group' | 'vote', commandLine: string): void {
   const type = kind === 'group' ? 'seat' : kind;
+  const family = 'follow this task and its descendants to its end: states, progress and output; with --from, only its own events';
   parent
     .command('watch')
     .description(`print events of ${kind}s as they happen, until Ctrl-C`)
-    .argument('[id]', `only this ${kind}`)
+    .argument('[id]', kind === 'task' ? family : `only this ${kind}`)
     .option(...fromFlag)
     .addHelpText('after', example(commandLine))
     .action(async (given: string | undefined, { from }: { readonly from?: number }, command: Command) => {
       const session = openSession(command, context);
       const id = given && ((await wholeIds[kind]?.(given, session)) ?? given);
+      if (kind === 'task' && id !== undefined && from === undefined) return await watchFamily(id, session);
       const isAbout = (event: Event): boolean => id === undefined || event.kind !== type || event[kind] === id;
-      await printEvents(session, { from, kinds: type }, isAbout);
+      return await printEvents(session, { from, kinds: type }, isAbout);
     });
 }
 

@@ -31,6 +31,8 @@ export class ClientNetwork {
   readonly #parts: ClientNetworkParts;
   /** The clients' ends of their connections, by node. */
   readonly #sockets = new Map<number, Set<VirtualSocket>>();
+  /** By node, the functions that break its open HTTP streams. */
+  readonly #streams = new Map<number, Set<() => void>>();
 
   constructor(parts: ClientNetworkParts) {
     this.#parts = parts;
@@ -44,7 +46,11 @@ export class ClientNetwork {
     const { queue, random } = this.#parts;
     const sockets = this.#sockets.get(node) ?? [];
     this.#sockets.delete(node);
-    if (random.below(2) === 0) for (const socket of sockets) queue.after(1000, () => socket.breakOff());
+    const streams = this.#streams.get(node) ?? [];
+    this.#streams.delete(node);
+    if (random.below(2) !== 0) return;
+    for (const socket of sockets) queue.after(1000, () => socket.breakOff());
+    for (const breakOff of streams) queue.after(1000, breakOff);
   }
 
   breakAll(): void {
@@ -61,18 +67,39 @@ export class ClientNetwork {
         const api = this.#parts.apiOf(nodeOf(url.href));
         if (api === undefined) return reject(new Error('connection refused'));
         const reply = async (): Promise<void> => {
-          const { status, text, bytes, onEnded } = await api.http.answer({ method, url, headers, body, signal });
+          const { status, text, bytes, chunks, onEnded } = await api.http.answer({ method, url, headers, body, signal });
           // Late, so that faults often come between the answer and what the node does next.
           if (onEnded !== undefined) api.timers.after(random.below(500), () => onEnded(signal.aborted ? 'part' : 'all'));
+          const whole = bytes === undefined ? null : chunksOf(bytes);
+          const sent = chunks === undefined ? whole : this.#carry(chunks[Symbol.asyncIterator](), nodeOf(url.href), api.timers, signal);
           api.timers.defer(() =>
-            queue.after(1000, () =>
-              resolve({ ok: status < 300, status, body: bytes === undefined ? null : chunksOf(bytes), text: () => Promise.resolve(text) }),
-            ),
+            queue.after(1000, () => resolve({ ok: status < 300, status, body: sent, text: () => Promise.resolve(text) })),
           );
         };
         return api.timers.defer(() => void reply().catch((error: unknown) => queue.fail(error)));
       });
     });
+  }
+
+  /** Brings the chunks of a stream to its reader. They stop when the node's process ends. */
+  async *#carry(chunks: AsyncIterator<Uint8Array>, node: number, timers: Timers, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const { queue } = this.#parts;
+    const broken = Promise.withResolvers<never>();
+    const breakOff = (): void => broken.reject(new Error('connection reset'));
+    const streams = this.#streams.getOrInsert(node, new Set()).add(breakOff);
+    signal.addEventListener('abort', breakOff);
+    const next = (): Promise<IteratorResult<Uint8Array>> =>
+      new Promise((resolve, reject) => {
+        broken.promise.catch(reject);
+        const send = (chunk: IteratorResult<Uint8Array>): void => timers.defer(() => queue.after(100, () => resolve(chunk)));
+        timers.defer(() => void chunks.next().then(send, (error: unknown) => queue.fail(error)));
+      });
+    try {
+      for (let chunk = await next(); chunk.done !== true; chunk = await next()) yield chunk.value;
+    } finally {
+      streams.delete(breakOff);
+      timers.defer(() => void chunks.return?.());
+    }
   }
 
   connect({ href, pathname }: URL): VirtualSocket {

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { OpenRequests } from '../../src/api/port/open-requests.ts';
 import { problemOf } from '../../src/api/problem.ts';
-import type { RouteAnswer, Route } from '../../src/api/route.ts';
+import { isChunks, type RouteAnswer, type Route } from '../../src/api/route.ts';
 import { agentRoutes } from '../../src/api/routes/agents.ts';
 import { kvRoutes } from '../../src/api/routes/kv.ts';
 import { lockRoutes } from '../../src/api/routes/locks.ts';
@@ -23,6 +23,8 @@ interface HttpResponse {
   readonly text: string;
   /** In place of the text, for a download. */
   readonly bytes?: Uint8Array;
+  /** In place of the text, for a stream. */
+  readonly chunks?: AsyncIterable<Uint8Array>;
   readonly onEnded?: RouteAnswer['onEnded'] | undefined;
 }
 
@@ -67,6 +69,7 @@ export class HttpApi {
     const response = Object.assign(new EventEmitter(), { destroyed: false, writableFinished: false });
     const signal = this.#open.signalOf(response, found.route.isWait);
     left.addEventListener('abort', () => response.emit('close'));
+    let isStream = false;
     try {
       const answer: RouteAnswer = await found.route.handle(parts, {
         header: (name) => headers[name],
@@ -84,6 +87,12 @@ export class HttpApi {
           throw new Error('only streams write their answers themselves');
         },
       });
+      if (isChunks(answer.body)) {
+        isStream = true;
+        response.once('close', () => answer.onEnded?.('part'));
+        if (left.aborted) response.emit('close');
+        return { status: 200, text: '', chunks: closing(answer.body, () => response.emit('close')) };
+      }
       if (answer.body instanceof Uint8Array)
         return answer.contentType === undefined
           ? { status: 200, text: '', bytes: answer.body }
@@ -94,8 +103,8 @@ export class HttpApi {
       if (!(error instanceof QuorateError)) throw error;
       return refusal(error.failure);
     } finally {
-      response.writableFinished = true;
-      response.emit('close');
+      response.writableFinished = !isStream;
+      if (!isStream) response.emit('close');
     }
   }
 }
@@ -103,4 +112,12 @@ export class HttpApi {
 function refusal(why: Failure): HttpResponse {
   const problem = problemOf(why);
   return { status: problem.status, text: JSON.stringify(problem) };
+}
+
+async function* closing(chunks: AsyncIterable<Uint8Array>, close: () => void): AsyncGenerator<Uint8Array> {
+  try {
+    yield* chunks;
+  } finally {
+    close();
+  }
 }

@@ -15,6 +15,7 @@ import type { StepsHold } from '../invariants/steps/all.ts';
 import type { Plan } from '../plan/plan.ts';
 import { evaluated, hold, Violation } from '../violation.ts';
 import { AwaitedResults } from './awaited-results.ts';
+import { Followers } from './followers.ts';
 import { type UserPorts, KeyAndEventUsers } from './key-and-event-users.ts';
 import { SeatWorkers } from './seat-workers.ts';
 import type { HttpApi } from './http-api.ts';
@@ -157,7 +158,7 @@ export class People {
     this.#after(this.#below(1000), () => this.#submit(submitter));
     this.#keyAndEventUsers.start(this.#parts.isCalm);
     this.#seatWorkers.start(this.#parts.isCalm);
-    if (plan.clients.areStepping) (this.#stepWorkers = this.#makeStepWorkers()).start(this.#client());
+    if (plan.clients.areStepping) (this.#stepWorkers = this.#makeStepWorkers(plan.clients.areChatty === true)).start(this.#client());
     if (plan.clients.areLocking) (this.#lockUsers = this.#makeLockUsers(plan)).start();
     if (plan.clients.arePatient) this.#startPatientWorkers();
     if (this.#parts.isCalm) this.#look();
@@ -196,11 +197,12 @@ export class People {
     return new LockUsers(ports, plan);
   }
 
-  #makeStepWorkers(): StepWorkers {
+  #makeStepWorkers(isChatty: boolean): StepWorkers {
     const { queue, steps, observer } = this.#parts;
     return new StepWorkers({
       queue,
       steps,
+      followers: isChatty ? new Followers(this.#parts.isCalm) : undefined,
       readers: this.#allNodes().map((node) => this.#client([node])),
       clientOf: (agent, uplink) => {
         const client = this.#client(this.#allNodes(), { rate: this.#rate, onConnect: (socket) => uplink.add(socket) });

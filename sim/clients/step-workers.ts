@@ -9,12 +9,15 @@ import type { EventQueue } from '../event-queue.ts';
 import type { StepsHold } from '../invariants/steps/all.ts';
 import type { StepState } from '../model/step-model.ts';
 import { hold, refusalOf } from '../violation.ts';
+import type { Followers } from './followers.ts';
 import type { UserPorts } from './key-and-event-users.ts';
 import { Uplink } from './uplink.ts';
 
 interface StepWorkerPorts extends Pick<UserPorts, 'call' | 'pause'> {
   readonly queue: EventQueue;
   readonly steps: StepsHold;
+  /** Set if handlers write output, and users follow the orders. */
+  readonly followers: Followers | undefined;
   /** A client for each node, which knows no other. */
   readonly readers: readonly QuorateClient[];
   readonly clientOf: (agent: AgentId, uplink: Uplink) => QuorateClient;
@@ -58,7 +61,8 @@ export class StepWorkers {
     return [...this.#ports.steps.stepModel.live].filter(({ last: { type } }) => type === 'order' || type === 'offer' || type === 'release');
   }
 
-  async #serve({ tasks }: QuorateClient): Promise<never> {
+  async #serve(submitter: QuorateClient): Promise<never> {
+    const { tasks } = submitter;
     const { steps, below, pause, call, isOpen } = this.#ports;
     for (; ; await pause(100 + below(300))) {
       // The task may have moved on when these arrive.
@@ -71,12 +75,23 @@ export class StepWorkers {
       }
       if (isOpen() && this.open.length < maxOpen) {
         const old = steps.stepModel.of(`order-${this.#submitted - below(8)}`);
-        const submit = () => tasks.submit({ ...taskOf('order'), id: `order-${++this.#submitted}`, budget: { usd: 1 + below(8) } });
+        const submit = async (): Promise<void> => {
+          const { id } = await tasks.submit({ ...taskOf('order'), id: `order-${++this.#submitted}`, budget: { usd: 1 + below(8) } });
+          this.#watch(this.#follow(submitter, id));
+        };
         const isRetry = old?.last.state === 'dead';
         calls.push(isRetry ? tasks.retry(old.id, { from: old.steps[below(8)]?.name }) : call('submit an order', submit));
       }
       await Promise.all(calls.map((each) => each.catch(refusalOf)));
     }
+  }
+
+  /** Some followers begin late. */
+  async #follow(client: QuorateClient, id: string): Promise<void> {
+    const { followers, below, pause } = this.#ports;
+    if (followers === undefined) return;
+    await pause(below(2) * below(3000));
+    await followers.follow(client, id);
   }
 
   async #work(id: AgentId): Promise<void> {
@@ -111,13 +126,21 @@ export class StepWorkers {
     await step('ship');
   }
 
-  async #step(id: string, { step, fence }: TaskContext, name: string, disturb: () => void): Promise<void> {
-    const { steps, below, pause } = this.#ports;
+  async #step(id: string, context: TaskContext, name: string, disturb: () => void): Promise<void> {
+    const { step, fence, signal } = context;
+    const { steps, followers, below, pause } = this.#ports;
+    const write = (line: string): void => {
+      if (followers === undefined) return;
+      context.output(`${line}\n`);
+      followers.onOutput(id, fence, `${line}\n`, !signal.aborted);
+    };
     const options = name === 'reserve' ? { attempts: 4, backoff: 20 } : undefined;
     const run = async ({ key, attempt, spend }: StepRun): Promise<string> => {
       this.#check(() => steps.holders.onAttempt(fence, name, attempt));
       this.#check(() => steps.holders.onRun(fence, name, key));
+      write(`${fence}: ${name} ${attempt} begins`);
       await pause(below(200));
+      write(`${fence}: ${name} ${attempt} ends ✓`);
       spend({ usd: 1 });
       disturb();
       if (below(8) === 0) throw below(2) === 0 ? new FatalTaskError('declined') : new Error('the step failed');

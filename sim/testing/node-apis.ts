@@ -1,4 +1,5 @@
 import { batchRoutes } from '../../src/api/routes/batches.ts';
+import { followRoute } from '../../src/api/routes/follow.ts';
 import { groupRoutes } from '../../src/api/routes/groups.ts';
 import { historyRoutes } from '../../src/api/routes/history.ts';
 import { messageRoutes } from '../../src/api/routes/messages.ts';
@@ -8,6 +9,7 @@ import { queueRoutes } from '../../src/api/routes/queues.ts';
 import { reservationRoutes } from '../../src/api/routes/reservations.ts';
 import { scheduleRoutes } from '../../src/api/routes/schedules.ts';
 import { stepRoutes } from '../../src/api/routes/steps.ts';
+import type { Timers } from '../../src/core/clock.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { HttpApi } from '../clients/http-api.ts';
 import type { ClientNetworkParts } from '../clients/client-network.ts';
@@ -31,11 +33,12 @@ const moreRoutes = [
  */
 export function nodeApisOf(world: World, onBug: (error: unknown) => void): ClientNetworkParts['apiOf'] {
   const apis = new WeakMap<NodeService, HttpApi>();
-  const httpOf = (service: NodeService): HttpApi => {
+  const httpOf = (service: NodeService, timers: Timers): HttpApi => {
     const api =
       apis.get(service) ??
       new HttpApi(service, [
         ...moreRoutes.flatMap((routesOf) => routesOf(service)),
+        followRoute(service, timers),
         ...nodeRoutes(service, () => ({}), { host: 'simulated', hasOpenMetrics: false }),
       ]);
     apis.set(service, api);
@@ -49,6 +52,6 @@ export function nodeApisOf(world: World, onBug: (error: unknown) => void): Clien
     const { api } = world.machine(node);
     if (api === undefined) return undefined;
     const { service, timers } = api;
-    return { service, timers, http: { answer: (request) => httpOf(service).answer(request).catch(failed) } };
+    return { service, timers, http: { answer: (request) => httpOf(service, timers).answer(request).catch(failed) } };
   };
 }

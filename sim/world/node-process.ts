@@ -1,3 +1,4 @@
+import { followRoute } from '../../src/api/routes/follow.ts';
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import type { Clock, Timers } from '../../src/core/clock.ts';
 import type { NodeId } from '../../src/core/ids.ts';
@@ -261,7 +262,7 @@ export class NodeProcess {
     );
     this.node = node;
     checked?.watch(node.replica);
-    this.api = { service: node.service, timers, http: new HttpApi(node.service) };
+    this.api = { service: node.service, timers, http: new HttpApi(node.service, [followRoute(node.service, timers)]) };
     ownObserver?.assembled(node.replica, clock);
     observer?.started(id, node.replica);
     observer?.watchRenewals(node.replica.requests);

@@ -78,6 +78,10 @@ export interface RouteAnswer extends AnswerFacts<RouteAnswer> {
   readonly body: unknown;
 }
 
+/** Whether a body is sent piece by piece. */
+export const isChunks = (body: unknown): body is AsyncIterable<Uint8Array> =>
+  typeof body === 'object' && body !== null && Symbol.asyncIterator in body;
+
 /** An answer that a route with these `answers` may give. */
 export type AnswerTo<A extends Answers> = RouteAnswer & StatusAndBody<A> & AnswerFacts<StatusAndBody<A>>;
 

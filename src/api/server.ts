@@ -1,4 +1,5 @@
 import type { Server, ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { anyAnswer } from '../contract/answers/general.ts';
 import { noQuery } from '../contract/requests/general.ts';
@@ -7,6 +8,7 @@ import { codeOf, QuorateError } from '../core/errors.ts';
 import { parsedBytesOf } from '../core/json-text.ts';
 import type { Logger } from '../core/logger.ts';
 import { parseJson } from '../core/parse-json.ts';
+import { systemTimers } from '../core/system-time.ts';
 import type { NodeService } from '../node/service.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
 import type { Promotion } from '../verify/promotion.ts';
@@ -36,7 +38,7 @@ import type { Fetch } from './port/own-certificate.ts';
 import { canTellOwners, SocketOwners } from './port/socket-owners.ts';
 import { sourceOf } from './port/source.ts';
 import { foreignUser, pathOf, problem, type Problem, problemOf } from './problem.ts';
-import { readHeaders, route, type Route, type RouteAnswer, type Sent } from './route.ts';
+import { isChunks, readHeaders, route, type Route, type RouteAnswer, type Sent } from './route.ts';
 import { a2aRoutes } from './routes/a2a.ts';
 import { agentRoutes } from './routes/agents.ts';
 import { auditRoutes } from './routes/audit.ts';
@@ -44,6 +46,7 @@ import { autopilotRoutes } from './routes/autopilot.ts';
 import { chaosRoutes } from './routes/chaos.ts';
 import { decisionRoutes } from './routes/decisions.ts';
 import { eventRoutes } from './routes/events.ts';
+import { followRoute } from './routes/follow.ts';
 import { groupRoutes } from './routes/groups.ts';
 import { historyRoutes } from './routes/history.ts';
 import { historyStatsRoute } from './routes/history-stats.ts';
@@ -122,6 +125,7 @@ const workRoutes = (node: NodeService): Route[] => [
   ...sourceRoutes(node),
   holdingsRoute(node),
   ...treeRoutes(node),
+  followRoute(node, systemTimers),
 ];
 
 async function routesOf(
@@ -469,7 +473,7 @@ async function serve(
     .code(answer.status ?? 200)
     .headers({ 'cache-control': 'no-store', ...answer.headers })
     .type(answer.contentType ?? 'application/json; charset=utf-8')
-    .send(answer.body);
+    .send(isChunks(answer.body) ? Readable.from(answer.body, { objectMode: false }) : answer.body);
 }
 
 /** A worker has chosen the bytes, so no browser may take them for a page or a script. */

@@ -25,11 +25,13 @@ import { voteCalls } from './calls/votes.ts';
 import { clientAccessOf } from './contexts/client-access.ts';
 import { checkOptions, withKnownOptions } from './known-options.ts';
 import { ClientCells } from './link/cells.ts';
+import { Farewells } from './link/farewells.ts';
 import { Http } from './link/http.ts';
 import { directoryFor } from './link/voter-directory.ts';
 import { type HeldLock, holdLock, type LockOptions } from './calls/hold-lock.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
 import type { TaskDefinition } from './task-definition.ts';
+import { afterSending } from './timers.ts';
 import type { CallOptions, ClientOptions, ClusterEvent, ClusterStatus, EventOptions } from './types.ts';
 import { Beats } from './worker/beats.ts';
 
@@ -77,6 +79,8 @@ export class QuorateClient {
   readonly surroundings: Surroundings;
   /** @internal The heartbeats of the client's workers. */
   readonly beats: Beats;
+  /** @internal What the client still sends once it is closed. */
+  readonly farewells: Farewells;
   /** @internal For `quorate lock`. */
   readonly tickets: ReturnType<typeof ticketCalls>;
   /** @internal The steps of their handlers. */
@@ -100,7 +104,8 @@ export class QuorateClient {
     this.timeoutMs = timeoutMs;
     this.surroundings = surroundings;
     this.#cells = new ClientCells({ ...link, voters });
-    const via = new Requester(this.#cells, surroundings, timeoutMs, this.closed);
+    this.farewells = new Farewells(() => new ClientCells({ ...link, endpoints: this.#cells.endpoints, signal: undefined }));
+    const via = new Requester(this.#cells, surroundings, timeoutMs, this.closed, this.farewells);
     const oneEach = (): Http[] => (voters?.nodes.endpoints ?? endpoints).map((endpoint) => new Http({ ...link, endpoints: [endpoint] }));
     this.#via = via;
     this.beats = new Beats(surroundings, (kind, args, options) => via.request(kind, args, options));
@@ -182,14 +187,20 @@ export class QuorateClient {
   /**
    * Closes the connection. All pending calls fail: writes that were sent with `outcome_unknown`, others with
    * `unavailable` or `aborted`. Workers of the client stop at once; `drain` them first.
+   *
+   * No one has to wait for a closed client: it leaves the lines of locks, and returns its locks and its workers' tasks
+   * as soon as their functions have ended. The process stays alive for that, for a few seconds at most.
    */
   close(): void {
     this.#closed.abort();
     this.#cells.close();
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
+  /** Closes the client, and waits until it has returned what others wait for. */
+  async [Symbol.asyncDispose](): Promise<void> {
     this.close();
-    return Promise.resolve();
+    // Waiters for locks end in this turn.
+    await afterSending(this.surroundings);
+    await this.farewells.untilSent();
   }
 }

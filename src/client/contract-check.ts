@@ -14,6 +14,7 @@ import type { lifeAnswer, sessionAnswer } from '../contract/answers/sessions.ts'
 import type { statusAnswer } from '../contract/answers/status.ts';
 import type { stepsAnswer } from '../contract/answers/steps.ts';
 import type { outputAnswer } from '../contract/answers/task-output.ts';
+import type { updateAnswer } from '../contract/answers/task-updates.ts';
 import type { taskAnswer, taskChangeAnswer, taskHeartbeatAnswer } from '../contract/answers/tasks.ts';
 import type { statsAnswer } from '../contract/history-stats.ts';
 import type { taskHistoryAnswer } from '../contract/history.ts';
@@ -26,6 +27,7 @@ import type { routesBody } from '../contract/requests/routes.ts';
 import type { scheduleBody } from '../contract/requests/schedules.ts';
 import type { taskBody, tasksQuery } from '../contract/requests/tasks.ts';
 import type { BatchRecord, ChangedRows, RowRecord } from './calls/batches.ts';
+import type { TaskUpdate } from './calls/follow.ts';
 import type { GroupRecord } from './calls/groups.ts';
 import type { EndRecord, HistoryStatsRecord, TaskPast } from './calls/history.ts';
 import type { Lifetime } from './calls/keys.ts';
@@ -92,6 +94,7 @@ export type CheckedAnswers = [
   Agree<Drift<Answer<typeof taskChangeAnswer>, TaskAnswer>, '.created'>,
   Agree<Drift<Answer<typeof stepsAnswer>, TaskSteps>, '.gaps'>,
   Agree<Drift<Answer<typeof outputAnswer>, TaskOutput>>,
+  Agree<Drift<Answer<typeof updateAnswer>, TaskUpdate>>,
   Agree<Drift<Answer<typeof taskHeartbeatAnswer>, TaskHeartbeatAnswer>>,
   // Claims use the stream, on which payloads and results are JSON text.
   Agree<Drift<Answer<typeof claimedAnswer>, ClaimedTask>, '.after.omitted' | '.after.result' | '.payload' | '.answerSchema'>,

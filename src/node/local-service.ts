@@ -597,6 +597,11 @@ export class LocalService implements NodeService {
     return find();
   }
 
+  waitForMessage(agent: AgentId, waitMs: number, signal?: Interruption, as?: Freshness): Promise<void> {
+    const isOver = (): boolean => this.state().registry.get(agent) === undefined || this.state().messages.unreadOf(agent).length > 0;
+    return this.#waits.until(`mailbox ${agent}`, isOver, waitMs, signal, as);
+  }
+
   watchTask(task: TaskId, look: (isCutOff: boolean) => void): () => void {
     return this.#waits.watchTask(task, look);
   }

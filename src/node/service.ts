@@ -529,6 +529,8 @@ export interface NodeService {
 
   /** Resolves with the task when it is terminal, or in its current state after `waitMs`; undefined if unknown. */
   waitForTask(task: TaskId, waitMs: number, signal?: Interruption, as?: Freshness): Promise<Task | undefined>;
+  /** Resolves when the agent has an unread message or is not registered, or after `waitMs`. */
+  waitForMessage(agent: AgentId, waitMs: number, signal?: Interruption, as?: Freshness): Promise<void>;
   /** See `Waits.watchTask`. */
   watchTask(task: TaskId, look: (isCutOff: boolean) => void): () => void;
   /** Resolves when the queue may have room for so many tasks, or after `waitMs`. */

@@ -11,7 +11,7 @@ const maxWaits = 100_000;
 
 /** `changedAt`: the index of a key's event, or 0 after a gap. */
 type Look = (isCutOff: boolean, changedAt?: LogIndex) => void;
-type Subject = `task ${string}` | `key ${string}` | `prefix ${string}` | `lock ${string}` | `ticket ${number}`;
+type Subject = `mailbox ${string}` | `task ${string}` | `key ${string}` | `prefix ${string}` | `lock ${string}` | `ticket ${number}`;
 
 /**
  * Clients that wait for events: for all, or for a task to end or a key to change. The latter are grouped by task, key
@@ -128,7 +128,8 @@ export class Waits {
   }
 
   #onEvent(event: NodeEvent | EventGap): void {
-    if (event.kind === 'task') this.#wake(this.#bySubject.get(`task ${event.task}`));
+    if (event.kind === 'task' || event.kind === 'step') this.#wake(this.#bySubject.get(`task ${event.task}`));
+    else if (event.kind === 'message') this.#wake(this.#bySubject.get(`mailbox ${event.agent}`));
     else if (event.kind === 'key') this.#onKey(event.key, event.index);
     else if (event.kind === 'lock') for (const subject of subjectsOf(event)) this.#wake(this.#bySubject.get(subject));
     // After a gap in the events, any subject may have changed.

@@ -174,7 +174,7 @@ export class EventLog {
     const isErased = (task: TaskId, { index, ts }: At): boolean =>
       index <= (history.erasures.get(task)?.index ?? 0) || (ts < history.floorTs && tasks.get(task) === undefined);
     this.#events = this.#events.flatMap((event) => {
-      if (event.kind !== 'task' || !isErased(event.task, event)) return event;
+      if ((event.kind !== 'task' && event.kind !== 'step') || !isErased(event.task, event)) return event;
       if (isProgress(event)) return [];
       return event.correlation === undefined ? event : { ...event, correlation: undefined };
     });

@@ -1,7 +1,8 @@
 import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import type { StepKind } from '../core/steps.ts';
 import type { AgentState } from '../registry/agent.ts';
-import type { TaskState } from './task.ts';
+import type { TaskOptions } from './task-options.ts';
+import type { Task, TaskState } from './task.ts';
 
 /** A change made by a command, for watchers. Every node derives the same events from the log. */
 export type StateEvent = Change & {
@@ -69,6 +70,11 @@ type Change =
       readonly fence: number;
       readonly startedTs: number;
       readonly failed: boolean;
+      /** These four are the task's. */
+      readonly taskType: string;
+      readonly queue: string;
+      readonly correlation?: string | undefined;
+      readonly traceparent?: string | undefined;
     }
   | {
       readonly kind: 'agent';
@@ -154,3 +160,9 @@ type Change =
       readonly epoch: number;
     }
   | { readonly kind: 'key'; readonly index: LogIndex; readonly ts: number; readonly key: string; readonly version: LogIndex | undefined };
+
+/** The fields by which a caller finds the events of its own tasks. None, if the task has neither. */
+export function tagsOf({ extras }: Task): Pick<TaskOptions, 'correlation' | 'traceparent'> | undefined {
+  if (extras?.correlation === undefined && extras?.traceparent === undefined) return undefined;
+  return { correlation: extras.correlation, traceparent: extras.traceparent };
+}

@@ -1,6 +1,6 @@
 import { defined } from '../core/assert.ts';
 import type { LogIndex } from '../core/ids.ts';
-import type { QueueChange, StateEvent } from './events.ts';
+import { type QueueChange, type StateEvent, tagsOf } from './events.ts';
 import type { GateTables } from './gates/gate.ts';
 import type { HistoryRecord } from './history-records.ts';
 import type { HistoryTable } from './history-table.ts';
@@ -38,5 +38,6 @@ export function emitQueue(
 /** Tells watchers of the task's newest step. */
 export function emitStep({ events, index, ts }: TaskApplyContext, task: Task): void {
   const { name, kind: type, fence, startedTs, error } = defined(logbookOf(task).steps.at(-1), 'a step was just saved');
-  events.push({ kind: 'step', index, ts, task: task.id, name, type, fence, startedTs, failed: error !== undefined });
+  const about = { task: task.id, taskType: task.type, queue: task.queue, ...tagsOf(task) };
+  events.push({ kind: 'step', index, ts, ...about, name, type, fence, startedTs, failed: error !== undefined });
 }

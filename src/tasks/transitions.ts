@@ -6,7 +6,7 @@ import type { Agent } from '../registry/agent.ts';
 import { answersOf, dueCapabilitiesOf, largestAgreementOf, type RunnerAnswer } from './agreement.ts';
 import { countFailure, countSuccess, countTrial } from './breakers.ts';
 import { dismiss, tellParent } from './children.ts';
-import type { EndedAttempt, StateEvent } from './events.ts';
+import { type EndedAttempt, type StateEvent, tagsOf } from './events.ts';
 import { queueGates } from './gates/all.ts';
 import { bringsError } from './history-records.ts';
 import { keepEnds, keepRecord, keepsOutcome } from './keeping.ts';
@@ -52,6 +52,10 @@ interface Transition extends OwnChanges {
 
 /** Reasons for the end of an attempt that count against its agent. */
 const failures: ReadonlySet<unknown> = new Set(['failed', 'attempts_exhausted', 'lease_expired', 'agent_down', 'agent_replaced']);
+
+/** Whether the cluster has ended an attempt for this reason without a word from its agent. */
+export const isLoss = (reason: string | undefined): boolean =>
+  reason === 'lease_expired' || reason === 'agent_down' || reason === 'agent_gone' || reason === 'agent_replaced';
 
 /** Moves one task to another state. */
 export function become(
@@ -438,7 +442,6 @@ function emitTask({ events, index, ts }: TaskApplyContext, task: StoredTask, rea
             waitedMs: ts - (extras === undefined ? notBeforeTs : dueTsOf(task)),
           }
         : { kind, index, ts, task: id, type, state, attempt, fence, agent, reason, queue };
-  if (extras?.correlation !== undefined || extras?.traceparent !== undefined)
-    Object.assign(event, { correlation: extras.correlation, traceparent: extras.traceparent });
+  if (extras !== undefined) Object.assign(event, tagsOf(task));
   events.push(event);
 }

@@ -8,6 +8,7 @@ import type { scheduleAnswer } from '../../src/contract/answers/schedules.ts';
 import type { statusAnswer } from '../../src/contract/answers/status.ts';
 import type { stepsAnswer } from '../../src/contract/answers/steps.ts';
 import type { outputAnswer } from '../../src/contract/answers/task-output.ts';
+import type { updateAnswer } from '../../src/contract/answers/task-updates.ts';
 import type { taskAnswer } from '../../src/contract/answers/tasks.ts';
 import type { flowAnswer } from '../../src/contract/answers/trees.ts';
 import type { voteAnswer } from '../../src/contract/answers/votes.ts';
@@ -23,6 +24,7 @@ export type Listed = Omit<z.infer<typeof endAnswer>, 'endedAt'> & Pick<Task, 'en
 export type TaskHistory = z.infer<typeof taskHistoryAnswer>;
 export type Gaps = TaskHistory['gaps'];
 export type Output = z.infer<typeof outputAnswer>;
+export type TaskUpdate = z.infer<typeof updateAnswer>;
 export type TaskSteps = z.infer<typeof stepsAnswer>;
 export type Flow = z.infer<typeof flowAnswer>;
 export type Batch = z.infer<typeof batchAnswer>;

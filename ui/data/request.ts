@@ -46,10 +46,10 @@ export function withQuery(path: string, query: Query): string {
 }
 
 /** @throws Refusal unless the answer is 2xx. */
-export async function send(path: string, init: RequestInit = {}): Promise<Response> {
-  const headers = token.peek() === '' ? {} : { authorization: `Bearer ${token.peek()}` };
+export async function send(path: string, init: Omit<RequestInit, 'headers'> & { readonly headers?: object } = {}): Promise<Response> {
+  const headers = { ...init.headers, ...(token.peek() !== '' && { authorization: `Bearer ${token.peek()}` }) };
   // The page is at /ui/.
-  const response = await fetch(`..${path}`, { signal: AbortSignal.timeout(timeoutMs), cache: 'no-store', headers, ...init });
+  const response = await fetch(`..${path}`, { signal: AbortSignal.timeout(timeoutMs), cache: 'no-store', ...init, headers });
   if (response.ok) return response;
   const problem: Problem = await response.json().catch(() => ({}));
   throw new Refusal(response.status, problem.detail ?? `the node answered ${response.status}`, problem);

@@ -43,6 +43,7 @@ export const connection = signal<{ readonly state: 'connecting' | 'live' | 'lost
 export const reach = signal<Reach | undefined>(undefined);
 /** The node's clock, in steps of a second. It stands still while the node doesn't answer. */
 export const nowMs = signal(Date.now());
+export const isVisible = signal(!document.hidden);
 export const listeners = new Set<(topic: Topic) => void>();
 
 let skewMs = 0;
@@ -60,7 +61,6 @@ export function tell(topic: Topic): void {
 
 /** Keeps one stream of events open while the tab is visible, because a browser has only six connections to a host. */
 export function followEvents(): void {
-  const isVisible = signal(!document.hidden);
   document.addEventListener('visibilitychange', () => (isVisible.value = !document.hidden));
   effect(() => {
     const stop = new AbortController();

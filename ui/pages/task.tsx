@@ -12,6 +12,7 @@ import { Attempts, attemptsOf, Files } from '../parts/attempts.tsx';
 import { AgentLink, Card, Command, Facts, GapNote, Heading, Loaded, Pill, Progress, Since, Table, Text } from '../parts/basics.tsx';
 import { Fault } from '../parts/causes.tsx';
 import { ChangeView, RevisionNote, useChange } from '../parts/change.tsx';
+import { Family } from '../parts/family.tsx';
 import { TaskFlow } from '../parts/flow.tsx';
 import { Race, useRunners } from '../parts/race.tsx';
 import { clock, cost, counted, date, duration, sentence, spaced } from '../words.ts';
@@ -89,6 +90,7 @@ function Whole({ task }: { readonly task: Task }) {
               <Fault error={error} stack={stack} />
             </Card>
           )}
+          {task.requires.includes(stepsCapability) && <Family key={`${id} ${task.createdIndex} ${task.retriedIndex}`} id={id} />}
           <Attempts task={work} attempts={attempts} />
           <Files task={work} past={past} attempts={attempts} />
           <Card title="Payload">{(payload ?? '') === '' ? <p class="quiet">None.</p> : <Text value={payload} />}</Card>

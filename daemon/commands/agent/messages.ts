@@ -6,6 +6,7 @@ import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { textOf } from '../../cli/payload.ts';
+import { visible } from '../../cli/output.ts';
 import { openSession } from '../../cli/session.ts';
 import { wholeTaskId } from '../../cli/short-ids.ts';
 
@@ -53,13 +54,15 @@ export function addMailboxCommand(agent: Command, context: Context): void {
       const { http, printer, settings } = openSession(command, context);
       const answer = await http.request('GET', pathOf('agent', id), { query: { limit, consistency: settings.consistency } });
       const { items, unread, dropped } = mailboxSchema.parse(answer);
-      printer.rows(answer, items, ['NUMBER', 'AT', 'FROM', 'TASK', 'TEXT'], ({ number, at, from, task = '-', text }) => [
+      const rowOf = ({ number, at, from, task = '-', text }: (typeof items)[number]): readonly string[] => [
         String(number),
         at,
-        from,
-        task,
-        text,
-      ]);
+        visible(from),
+        visible(task),
+        text.replaceAll('\r\n', '\n'),
+      ];
+      // Further lines of a text stay in its column, so none can pass for another message.
+      printer.rows(answer, items, ['NUMBER', 'AT', 'FROM', 'TASK', 'TEXT'], rowOf, '\n');
       if (dropped > 0) printer.note(`messages that have expired unread, or found the mailbox full: ${dropped}`);
       if (unread > items.length) printer.note(`more unread messages: ${unread - items.length}`);
       const body = { upTo: items.at(-1)?.number ?? 0 };

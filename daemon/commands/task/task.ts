@@ -138,7 +138,7 @@ export const stateText = ({ id, state }: { readonly id: string; readonly state: 
 function addGraphCommands(task: Command, context: Context): void {
   task
     .command('tree')
-    .description('show the predecessors of a task, and the tasks that wait for it')
+    .description('show the children and the predecessors of a task, and the tasks that wait for it')
     .argument('<id>')
     .option('--limit <n>', 'tasks to draw on each side, the nearest first; the rest is counted', wholeNumber(0, 1000), 20)
     .addHelpText('after', example('quorate task tree publish-7'))

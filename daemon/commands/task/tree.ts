@@ -7,7 +7,9 @@ import { tallyText } from '../../cli/facts.ts';
 import { visible } from '../../cli/output.ts';
 import { few } from '../explain/explanations.ts';
 
-const nodeSchema = pickFields(treeAnswer.shape.task, 'id', 'type', 'state', 'agent', 'title', 'via').loose();
+const nodeSchema = pickFields(treeAnswer.shape.task, 'id', 'type', 'state', 'agent', 'title', 'via')
+  .extend({ name: z.string().optional() })
+  .loose();
 type Node = z.infer<typeof nodeSchema>;
 
 const edgeSchema = pickFields(treeAnswer.shape.edges.element, 'from', 'to');
@@ -18,6 +20,7 @@ export const treeSchema = pickFields(treeAnswer, 'task', 'after', 'blocks', 'edg
   after: z.array(nodeSchema),
   blocks: z.array(nodeSchema),
   edges: z.array(edgeSchema),
+  children: z.array(nodeSchema).default([]),
 });
 
 /** Levels that are drawn. Deeper lines would be mostly indentation. */
@@ -28,7 +31,7 @@ const maxFailed = 10;
 const failedStates: ReadonlySet<string> = new Set(['dead', 'cancelled', 'expired']);
 
 /** Draws the nearest `limit` tasks on each side of a task, and counts the rest by state. */
-export function treeText({ task, after, blocks, edges, isCut }: z.infer<typeof treeSchema>, limit: number): string {
+export function treeText({ task, after, blocks, children, edges, isCut }: z.infer<typeof treeSchema>, limit: number): string {
   const side = (heading: string, nodes: readonly Node[], outward: readonly Edge[]): string[] =>
     nodes.length === 0
       ? []
@@ -37,13 +40,14 @@ export function treeText({ task, after, blocks, edges, isCut }: z.infer<typeof t
   const front = after.filter(({ state }) => state !== 'succeeded' && state !== 'blocked' && !failedStates.has(state));
   return [
     nodeText(task),
+    ...side('it has started', children, []),
     ...side(
       'it runs after',
       after,
       edges.map(({ from, to }) => ({ from: to, to: from })),
     ),
     ...side('it blocks', blocks, edges),
-    ...(after.length + blocks.length === 0 ? ['it has no predecessors, and no task waits for it'] : []),
+    ...(after.length + blocks.length + children.length === 0 ? ['it has no predecessors, and no task waits for it'] : []),
     ...(failed.length + front.length === 0 ? [] : ['']),
     ...(front.length === 0 ? [] : [`under way before it: ${few(front.map(({ id, state }) => `${id} (${state})`))}`]),
     ...failed.slice(0, maxFailed).map(({ id, state }) => `${id} is ${state}; next: quorate task retry ${taskArgument(id)}`),
@@ -54,8 +58,10 @@ export function treeText({ task, after, blocks, edges, isCut }: z.infer<typeof t
 
 const statesOf = (nodes: readonly Node[]): string => tallyText(nodes.map(({ state }) => state));
 
-const nodeText = ({ id, type, state, agent, title }: Node): string =>
-  visible(`${id}  ${type}  ${state}${agent === undefined ? '' : ` at ${agent}`}${title === undefined ? '' : `  ${title}`}`);
+const nodeText = ({ id, type, state, agent, title, name }: Node): string =>
+  visible(
+    `${name === undefined ? '' : `${name}  `}${id}  ${type}  ${state}${agent === undefined ? '' : ` at ${agent}`}${title === undefined ? '' : `  ${title}`}`,
+  );
 
 /**
  * `nodes` has the nearest first. Each stands with its own branches below the one through which it was reached, and

@@ -8,6 +8,9 @@ import type { RouteContext } from '../route.ts';
 
 export type ReadBounds = Pick<RouteContext, 'signal' | 'by' | 'turn'>;
 
+/** The fields by which the history finds the records of a task. */
+export type RecordedTask = Pick<Task, 'id' | 'createdIndex' | 'createdTs'>;
+
 interface AttemptChoice {
   readonly attempt?: number | undefined;
   readonly attemptFence?: number | undefined;
@@ -38,7 +41,7 @@ export class TaskRecords {
   }
 
   /** The same for one task, without those of other tasks that have had its id. */
-  of({ id, createdIndex, createdTs }: Task, { full, where }: Pick<Lookup, 'full' | 'where'>, visit: RecordVisitor): Promise<void> {
+  of({ id, createdIndex, createdTs }: RecordedTask, { full, where }: Pick<Lookup, 'full' | 'where'>, visit: RecordVisitor): Promise<void> {
     return this.lookup(
       { key: id, since: createdTs, full, where: (each) => each.createdIndex === createdIndex && where?.(each) !== false },
       visit,

@@ -1,4 +1,3 @@
-import { Readable } from 'node:stream';
 import {
   type endAnswer,
   endsAnswer,
@@ -118,7 +117,7 @@ export const historyRoutes = (node: NodeService): Route[] => [
       await read('linearizable');
       return {
         contentType: 'application/octet-stream',
-        body: Readable.from(await node.history.file(query, { signal, by }), { objectMode: false }),
+        body: await node.history.file(query, { signal, by }),
       };
     },
   }),

@@ -14,7 +14,7 @@ import { agentNotFound } from '../agent-not-found.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { dateOf } from '../views.ts';
 
-const { index, consistency, limit } = requestParts;
+const { index, consistency, limit, duration } = requestParts;
 
 /** Messages, which wait in the log until their agent has read them. */
 export const messageRoutes = (node: NodeService): Route[] => [
@@ -27,12 +27,14 @@ export const messageRoutes = (node: NodeService): Route[] => [
     needs: 'work',
     summary: 'The unread messages of an agent, oldest first',
     params: idParams,
-    query: z.strictObject({ consistency, limit }),
+    query: z.strictObject({ consistency, limit, wait: duration.optional().describe('if there is none, waits this long for one') }),
     answers: { 200: mailboxAnswer },
-    handle: async ({ params: { id }, query, read, check }) => {
+    handle: async ({ params: { id }, query, read, check, signal }) => {
       await read(query.consistency);
-      const [agent, { registry, messages }] = [agentId(id), node.state()];
+      const agent = agentId(id);
       check({ agent });
+      if (query.wait !== undefined) await node.waitForMessage(agent, query.wait, signal, query.consistency);
+      const { registry, messages } = node.state();
       if (registry.get(agent) === undefined) throw agentNotFound(id, query.consistency);
       const unread = messages.unreadOf(agent);
       const items = unread.slice(0, query.limit).map(({ number, from, text, task, ts }) => ({ number, from, text, task, at: dateOf(ts) }));

@@ -1,4 +1,3 @@
-import { Readable } from 'node:stream';
 import { anyAnswer } from '../../contract/answers/general.ts';
 import { partitionAnswer, splitsAnswer } from '../../contract/answers/partition.ts';
 import { healthAnswer, statusAnswer } from '../../contract/answers/status.ts';
@@ -159,7 +158,7 @@ function snapshotRoute(node: NodeService, askedTokens: boolean | undefined): Rou
           'content-disposition': `attachment; filename="quorate-${index}.snapshot"`,
         },
         contentType: 'application/octet-stream',
-        body: Readable.from(file, { objectMode: false }),
+        body: file,
       };
     },
   });

@@ -7,6 +7,8 @@ import { taskId } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';
 import { byCreation, type Task } from '../../tasks/task.ts';
 import { findTask } from '../find-task.ts';
+import { Family } from '../follow/family.ts';
+import type { FamilyMember } from '../follow/family-member.ts';
 import { attemptsView, FlowSearch, maxFlowTasks } from '../past/flow.ts';
 import { TaskRecords } from '../past/task-records.ts';
 import { route, type Route } from '../route.ts';
@@ -23,11 +25,11 @@ export const treeRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id/tree',
     cell: 'byName',
     needs: 'read',
-    summary: `Up to ${maxTasks} predecessors of a task, and as many tasks that wait for it`,
+    summary: `Up to ${maxTasks} predecessors of a task, as many tasks that wait for it, and as many descendants`,
     params: taskParams,
     query: readQuery,
     answers: { 200: treeAnswer },
-    handle: async ({ params: { id }, query: { consistency }, read }) => {
+    handle: async ({ params: { id }, query: { consistency }, by, read, signal, turn }) => {
       await read(consistency);
       const { tasks } = node.state();
       const task = tasks.get(taskId(id));
@@ -37,8 +39,13 @@ export const treeRoutes = (node: NodeService): Route[] => [
         for (const edge of tasks.graph.after(before)) yield edge.task;
       });
       const edges = edgesAmong([task, ...[...after.items, ...blocks.items].flatMap((each) => tasks.get(each.id) ?? [])]);
-      const isCut = after.isCut || blocks.isCut || edges.length === maxListedEdges;
-      return { body: { task: viewOf(task, undefined), after: after.items, blocks: blocks.items, edges, isCut } };
+      const own = viewOf(task, undefined);
+      const family = new Family(node, new TaskRecords(node, { signal, by, turn }), task);
+      await family.refresh(maxTasks + 1).finally(() => family.close());
+      const [, ...descendants] = family.members;
+      const children = descendants.slice(0, maxTasks).map(childView);
+      const isCut = after.isCut || blocks.isCut || edges.length === maxListedEdges || descendants.length > maxTasks;
+      return { body: { task: own, after: after.items, blocks: blocks.items, children, edges, isCut } };
     },
   }),
   route({
@@ -71,13 +78,25 @@ const viewOf = ({ id, type, state, agent, extras }: Task, via: Task | undefined)
   type,
   state,
   agent,
-  title:
-    extras?.title &&
-    Array.from(extras.title.slice(0, 2 * treeTitleLength))
-      .slice(0, treeTitleLength)
-      .join(''),
+  title: shortTitle(extras?.title),
   via: via?.id,
 });
+
+const childView = ({ id, type, state, changes, title, parent, name }: FamilyMember) => ({
+  id,
+  type,
+  state,
+  agent: changes.at(-1)?.agent,
+  title: shortTitle(title),
+  via: parent?.id,
+  name,
+});
+
+const shortTitle = (title: string | undefined): string | undefined =>
+  title &&
+  Array.from(title.slice(0, 2 * treeTitleLength))
+    .slice(0, treeTitleLength)
+    .join('');
 
 function edgesAmong(tasks: readonly Task[]): readonly { readonly from: string; readonly to: string }[] {
   const byId = new Map(tasks.map((task) => [task.id, task]));

@@ -27,6 +27,8 @@ export interface MailboxRecord {
   readonly dropped: number;
 }
 
+type MailboxOptions = ReadOptions & { readonly limit?: number | undefined; readonly waitMs?: number | undefined };
+
 const mailboxOf = (agent: string): string => `/v1/agents/${inPath(agent)}/messages`;
 
 export const messageCalls = (via: Requester) => ({
@@ -35,9 +37,9 @@ export const messageCalls = (via: Requester) => ({
     const path = 'agent' in to ? mailboxOf(to.agent) : `/v1/swarms/${inPath(to.swarm)}/messages`;
     return via.send<{ number: number; recipients: string[]; full?: string[] }>('POST', path, message, options);
   },
-  /** The unread messages. They stay until `read` is called. */
-  list: (agent: string, { limit, ...options }: ReadOptions & { readonly limit?: number | undefined } = {}) =>
-    via.get<MailboxRecord>(mailboxOf(agent), options, { limit }),
+  /** The unread messages. They stay until `read` is called. With `waitMs`, waits up to a minute for the first. */
+  list: (agent: string, { limit, waitMs, ...options }: MailboxOptions = {}) =>
+    via.get<MailboxRecord>(mailboxOf(agent), options, { limit }, waitMs),
   /** Removes the messages up to this number. */
   read: (agent: string, upTo: number, options: WriteOptions = {}) =>
     via.send<{ index: number }>('POST', `${mailboxOf(agent)}/read`, { upTo }, options),

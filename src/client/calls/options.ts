@@ -15,6 +15,7 @@ export const knownOptions = {
     submitAll: [1, write],
     get: [1, { ...read, waitMs: true }],
     result: [1, abortable],
+    follow: { iterator: [1, abortable] },
     output: [1, { ...read, attempt: true, after: true, attemptFence: true }],
     attach: [4, call],
     file: [2, { ...read, attempt: true }],
@@ -105,7 +106,7 @@ export const knownOptions = {
   },
   swarms: { broadcast: [2, write], drain: [1, { ...write, withinMs: true }] },
   schedules: { list: { iterator: [0, read] }, get: [1, read], set: [2, write], pause: [1, write], resume: [1, write], delete: [1, write] },
-  messages: { send: [1, write], list: [1, { ...read, limit: true }], read: [2, write] },
+  messages: { send: [1, write], list: [1, { ...read, limit: true, waitMs: true }], read: [2, write] },
   reservations: { take: [1, write], list: { iterator: [0, { ...read, agent: true }] }, release: [1, write] },
   secrets: { put: [2, { genesis: true, allowUnguarded: true }], ask: [1, { openForMs: true }], read: [1, { waitMs: true }] },
 } as const;

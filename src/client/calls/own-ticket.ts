@@ -143,28 +143,40 @@ export class OwnTicket {
   }
 
   /**
-   * Releases the lock, or leaves its line. False if no node has confirmed that in `patienceMs`. Then it goes on until
-   * the client is closed, because the cluster gives every ticket its full time again after an outage.
+   * Releases the lock, or leaves its line. False if no node has confirmed that in `patienceMs`. Then it goes on, also
+   * once the client is closed, because the cluster gives every ticket its full time again after an outage.
    */
   async giveBack(patienceMs: number): Promise<boolean> {
     // A broken ticket keeps its slot for the grace, unless it is returned.
     const isBroken = this.#phase === 'ended' && reasonIn(this.#ended.signal.reason) === ticketBroken.detail;
-    const mayExist = this.#phase === 'unsure' || this.#phase === 'standing' || isBroken;
+    const isUnsure = this.#phase === 'unsure';
+    const mayExist = isUnsure || this.#phase === 'standing' || isBroken;
     this.#end(returned);
     if (!mayExist) return true;
     const isGone = await this.#return(patienceMs);
-    if (!isGone) void this.#return(Infinity);
+    if (!isGone) void this.#keepReturning(isUnsure);
     return isGone;
   }
 
-  #return(patienceMs: number): Promise<boolean> {
-    const command = { op: 'ReturnTicket', lock: this.#request.lock, ticket: this.id } as const;
+  async #keepReturning(isUnsure: boolean): Promise<void> {
+    const { surroundings, closed, farewells } = this.#via;
+    if (await this.#return(Infinity)) return;
+    // A farewell has a connection of its own, and must not overtake the request for the ticket.
+    if (closed.aborted) await farewells.send(this.#returning, undefined, isUnsure ? pause(surroundings, this.#times.retryMs) : undefined);
+  }
+
+  get #returning(): CommandOf<'ReturnTicket'> {
+    return { op: 'ReturnTicket', lock: this.#request.lock, ticket: this.id };
+  }
+
+  async #return(patienceMs: number): Promise<boolean> {
+    if (this.#via.closed.aborted) return false;
     const send = (leftMs: number): Promise<unknown> => {
       // The stream's pauses grow in an outage, and others wait for this ticket.
       this.#via.cells.endPause(this.#cell);
-      return this.#via.write(command, { timeoutMs: leftMs === Infinity ? returnEveryMs : leftMs });
+      return this.#via.write(this.#returning, { timeoutMs: leftMs === Infinity ? returnEveryMs : leftMs });
     };
-    return this.#persistently(patienceMs, undefined, send).then(
+    return await this.#persistently(patienceMs, undefined, send).then(
       () => true,
       (error: unknown) => failedWith(error, 'not_found'),
     );
@@ -230,7 +242,9 @@ export class OwnTicket {
       this.#confirm(sentMs);
       this.#onNews();
     } catch (error) {
-      if (!isTemporary(error) || this.#via.closed.aborted) this.#end(error);
+      // The ticket of a closed client stands until it is returned.
+      if (this.#via.closed.aborted) return;
+      if (!isTemporary(error)) this.#end(error);
       else if (!signal.aborted) this.#setTimer(this.#times.retryMs, () => void this.#renew());
     }
   }
@@ -240,6 +254,7 @@ export class OwnTicket {
     const { cells } = this.#via;
     const { renewEveryMs, answerMs } = this.#times;
     this.#setTimer(renewEveryMs, () => {
+      if (this.#via.closed.aborted) return;
       this.#urgeSince(sentMs);
       if (this.#now - sentMs >= answerMs) cells.reconnect(answerMs, this.#cell);
       cells.endPause(this.#cell);

@@ -31,6 +31,7 @@ import type {
 } from '../types.ts';
 import { submitInBulk, untilRoom } from './bulk.ts';
 import { fileCalls } from './files.ts';
+import { follow, type TaskUpdate } from './follow.ts';
 import { patientReadMs, type Requester, type WritePlan } from './requester.ts';
 import type { TaskSteps } from './steps.ts';
 
@@ -65,6 +66,12 @@ export function taskCalls(via: Requester) {
      */
     result: (id: string, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<TaskRecord> =>
       awaitEnd(via, id, options.signal),
+    /**
+     * The changes of state, the progress and the output of a task and of all its descendants, from their beginning and
+     * once each, even if nodes fail meanwhile. Ends with the task, or when the signal aborts.
+     */
+    follow: (id: string, options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<TaskUpdate> =>
+      follow(via, id, options.signal),
     /** The output of an attempt. With `after`, only what follows that answer. */
     output: (id: string, { after, attempt, attemptFence, ...options }: OutputOptions = {}): Promise<TaskOutput> =>
       via.get(`/v1/tasks/${inPath(id)}/output`, options, { from: after?.end, fence: after?.fence, attempt, attemptFence }),

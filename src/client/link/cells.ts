@@ -49,6 +49,7 @@ export class ClientCells {
   /** Called with an agent when messages wait for it at a node. */
   readonly onCall: ClientStream['onCall'];
   readonly #parts: CellParts;
+  readonly #nodes: Nodes;
   readonly #first: ClientStream;
   /** To the given endpoints, whichever cells they belong to. */
   readonly http: Http;
@@ -62,6 +63,7 @@ export class ClientCells {
   constructor(parts: CellParts) {
     const nodes = parts.voters?.nodes ?? new Nodes(parts.endpoints, parts.surroundings);
     this.#parts = parts;
+    this.#nodes = nodes;
     this.http = new Http(parts, nodes);
     this.#first = new ClientStream(nodes, parts.surroundings, parts.token, { onHello: (hello) => this.#onHello(hello) });
     this.onCall = this.#first.onCall;
@@ -79,6 +81,11 @@ export class ClientCells {
   /** Undefined if the cluster has one cell, or no node has answered yet. */
   get home(): Cell | undefined {
     return this.#layout.is === 'cells' ? this.#layout.home : undefined;
+  }
+
+  /** The nodes that the client knows, the one that it would ask first at the front. */
+  get endpoints(): readonly string[] {
+    return [...this.#nodes.inOrder()];
   }
 
   get isCrowded(): boolean {

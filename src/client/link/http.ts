@@ -134,8 +134,19 @@ export class Http {
    * after a minute without any.
    */
   events(path: string, query: HttpQuery): AsyncGenerator<ServerEvent> {
-    const open: OpenEvents = async (endpoint, read) => parseEvents(await this.#exchange.open(endpoint, read));
-    return this.#follow({ path, query, signal: this.#options.signal }, open, { later: absences });
+    return this.#follow({ path, query, signal: this.#options.signal }, this.#openEvents, { later: absences });
+  }
+
+  /** The same through any outage, until `end` aborts. */
+  lastingEvents(path: string, end: AbortSignal | undefined): AsyncGenerator<ServerEvent> {
+    return this.#follow({ path, signal: this.#signalWith(end) }, this.#openEvents, { atFirst: Infinity, later: Infinity });
+  }
+
+  readonly #openEvents: OpenEvents = async (endpoint, read) => parseEvents(await this.#exchange.open(endpoint, read));
+
+  #signalWith(end: AbortSignal | undefined): AbortSignal | undefined {
+    const { signal } = this.#options;
+    return signal === undefined || end === undefined ? (signal ?? end) : anySignal(signal, end);
   }
 
   /**
@@ -143,7 +154,7 @@ export class Http {
    * begun, it outlasts any outage, because a watch tells its user of those.
    */
   provenEvents(query: HttpQuery, end: AbortSignal, { atFirst }: Pick<Tries, 'atFirst'> = {}): AsyncGenerator<ServerEvent> {
-    const signal = this.#options.signal === undefined ? end : anySignal(this.#options.signal, end);
+    const signal = this.#signalWith(end);
     return this.#follow({ path: '/v1/events', query, signal }, (endpoint, read) => this.#openProven(endpoint, read), {
       atFirst,
       later: Infinity,

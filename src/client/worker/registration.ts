@@ -1,6 +1,7 @@
 import { noBroadcastsCapability } from '../../core/broadcast.ts';
 import { cellOf } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { agentId } from '../../core/ids.ts';
 import { instructionCapabilities, promptsCapability } from '../../core/instructions.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { repositoryAmong } from '../../core/source.ts';
@@ -181,6 +182,14 @@ export class Registration {
     await client.agents.deregister(agent.id, options).catch((error: unknown) => {
       if (!isForgotten(error) && !isTemporary(error) && !client.closed.aborted) onError(error);
     });
+  }
+
+  /** For a closed client. Once the handlers have stopped, the cell needn't wait for the agent's time to live. */
+  reportDown(stopped: Promise<void>): void {
+    const { client, agent } = this.#parts;
+    if (this.#generation === 0) return;
+    const command = { op: 'DeregisterAgent', agent: agentId(agent.id), generation: this.#generation, crashed: true } as const;
+    void client.farewells.send(command, this.#cell, stopped);
   }
 
   /** A node limits its new sessions, so thousands of workers that start together have to wait. */

@@ -110,6 +110,7 @@ export class Reporter {
   /** Sends the report. Unless the attempt ends first, `onAccepted` or `onFailed` follows. */
   report(attempt: Attempt, report: AttemptReport): void {
     const { upload, news } = attempt;
+    news.repeatLastWords();
     const textBytes = (isOutcome(report) ? bytesOfOutcome(report) : 0) + news.untaken;
     const catchUpEndsMs = news.isBehind ? this.#nowMs + (isOutcome(report) ? catchUpMs : minOutputMs) : undefined;
     const sending = { attempt, report, bytes: commandBytes + textBytes, catchUpEndsMs };

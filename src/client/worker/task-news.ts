@@ -1,6 +1,7 @@
+import { copyBytes } from '../../core/bytes.ts';
 import { maxOutputBytes, maxProgress, maxProgressNoteLength, shortOutputBytes } from '../../state/bounds.ts';
 import { AttemptOutput } from '../../wire/attempt-output.ts';
-import { offsetAfter, pieceOf, textOfPiece } from '../../wire/output.ts';
+import { offsetAfter, type OutputPiece, pieceOf, restOf, textOfPiece } from '../../wire/output.ts';
 import { checkUsage, copied } from '../arguments.ts';
 import type { TaskBeatOptions, Usage } from '../types.ts';
 
@@ -11,6 +12,8 @@ interface Told extends Pick<TaskBeatOptions, 'note' | 'output'> {
   readonly onTaken: () => void;
 }
 
+const lastWordsBytes = 256;
+
 /** The progress, output and usage of one attempt, on their way from its handler to the cluster. */
 export class TaskNews {
   #progress: number | undefined;
@@ -18,6 +21,8 @@ export class TaskNews {
   #usage: Usage | undefined;
   /** The output that the cluster doesn't have yet. Made on first use. */
   #output: AttemptOutput | undefined;
+  /** The end of the output that a node has taken. */
+  #lastWords: OutputPiece | undefined;
   /** Counts the changes, and those that the cluster has. */
   #changes = 0;
   #taken = 0;
@@ -49,6 +54,14 @@ export class TaskNews {
   /** Drops the output that one heartbeat can't carry, and keeps its end. */
   skipAhead(): void {
     this.#output?.dropHead();
+  }
+
+  /**
+   * For the end of a run. The node that took the output may have crashed before the log had it. The last words tell
+   * another node how long the output was, so that readers get a gap for the rest.
+   */
+  repeatLastWords(): void {
+    if (this.#lastWords !== undefined && this.#output?.size === 0) this.#output.add(this.#lastWords);
   }
 
   get usage(): Usage | undefined {
@@ -94,8 +107,11 @@ export class TaskNews {
       note: this.#note,
       output: piece && { offset: piece.offset, text: textOfPiece(piece) },
       onTaken: () => {
-        if (piece !== undefined) this.#output?.dropBefore(offsetAfter(piece));
         this.#taken = Math.max(this.#taken, changes);
+        if (piece === undefined) return;
+        this.#output?.dropBefore(offsetAfter(piece));
+        const { offset, bytes } = restOf(piece, offsetAfter(piece) - lastWordsBytes);
+        this.#lastWords = { offset, bytes: copyBytes(bytes) };
       },
     };
   }

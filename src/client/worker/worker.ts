@@ -15,6 +15,7 @@ import { demandingAwaits } from './awaited-calls.ts';
 import { Claimer } from './claimer.ts';
 import { Condition } from './condition.ts';
 import type { TaskHandler } from './handler.ts';
+import { MessageReader, type MessageHandler } from './message-reader.ts';
 import { holdMsOf } from './patience.ts';
 import { Registration, type RegistrationParts } from './registration.ts';
 import { TaskRunner } from './task-runner.ts';
@@ -48,6 +49,7 @@ export class Worker {
   readonly #claimer: Claimer;
   readonly #runner: TaskRunner;
   readonly #seat: WorkerSeat;
+  readonly #messages: MessageReader;
   readonly #changes: Condition;
   /** Ends claims, and tries to register. */
   readonly #stopping = new AbortController();
@@ -82,6 +84,7 @@ export class Worker {
       changes: this.#changes,
       stopping,
     });
+    this.#messages = new MessageReader({ client, agentId: agent.id, stopping, onIdle: () => this.#changes.notify(), onError });
     this.#parts = {
       client,
       agent,
@@ -115,6 +118,18 @@ export class Worker {
     // The open claims don't ask for this type.
     this.#claimer.withdraw();
     this.#claimWhereRegistered();
+    return this;
+  }
+
+  /**
+   * Calls `handler` with the agent's stored messages, one at a time and in order. A message is marked as read when the
+   * handler has returned. If the handler throws or the process dies, the message comes again.
+   */
+  onMessage(handler: MessageHandler): this {
+    if (typeof handler !== 'function')
+      throw new QuorateError(failure('invalid_argument', 'onMessage takes a handler: onMessage(async (message) => …)'));
+    this.#messages.handler = handler;
+    if (this.generation > 0) this.#messages.start();
     return this;
   }
 
@@ -196,10 +211,11 @@ export class Worker {
       if (isTemporary(error)) first.tryNextCell();
       throw error;
     });
-    if (this.#client.closed.aborted) this.#end();
+    if (this.#client.closed.aborted) this.#onClosed();
     if (this.#isLeaving()) throw new QuorateError(failure('aborted', 'the worker ended while it started'));
-    this.#client.closed.addEventListener('abort', this.#end);
+    this.#client.closed.addEventListener('abort', this.#onClosed);
     const others = this.#joinOtherCells(first);
+    this.#messages.start();
     this.#claimWhereRegistered();
     await others;
   }
@@ -213,7 +229,7 @@ export class Worker {
     checkOptions('worker.drain', options, { deadlineMs: true, signal: true });
     checkLimits({ signal, timeoutMs: deadlineMs }, 'deadlineMs');
     const runner = this.#runner;
-    const isIdle = (): boolean => !this.#claimer.isActive && runner.size === 0 && runner.busy === 0;
+    const isIdle = (): boolean => !this.#claimer.isActive && runner.size === 0 && runner.busy === 0 && this.#messages.isIdle;
     const endMs = this.#client.surroundings.now() + deadlineMs;
     if (this.#state !== 'ended') this.#state = 'draining';
     // Drain in the log first: a task assigned while the claim is being withdrawn would be lost on the way.
@@ -227,6 +243,7 @@ export class Worker {
     await this.#until(() => runner.size === 0, releaseMs);
     this.#end();
     await Promise.all(this.#registrations.map((each) => each.deregister()));
+    this.#client.closed.removeEventListener('abort', this.#onClosed);
   }
 
   #isLeaving(): boolean {
@@ -274,15 +291,26 @@ export class Worker {
     this.#changes.notify();
   }
 
-  /** The end of a drain, or of the client, without which the worker can neither keep its tasks nor report them. */
-  readonly #end = (): void => {
+  /** Without its client, the worker can neither keep its tasks nor report them. Others get them once it has stopped. */
+  readonly #onClosed = (): void => {
+    this.#end();
+    const stopped = this.#untilHandlersEnd();
+    for (const registration of this.#registrations) registration.reportDown(stopped);
+  };
+
+  async #untilHandlersEnd(): Promise<void> {
+    const { surroundings } = this.#client;
+    const endMs = surroundings.now() + graceMs;
+    while (this.#runner.busy > 0 && surroundings.now() < endMs) await this.#changes.wait(endMs - surroundings.now());
+  }
+
+  #end(): void {
     if (this.#state === 'draining') this.#runner.warnOfUnconfirmed();
     this.#state = 'ended';
     this.#stopClaiming();
     for (const registration of this.#registrations) registration.end();
     this.#runner.end();
-    this.#client.closed.removeEventListener('abort', this.#end);
-  };
+  }
 
   /** Waits for the condition, but not beyond `endMs`, the signal or the worker's end. */
   async #until(isMet: () => boolean, withinMs: number, signal?: AbortSignal): Promise<void> {

@@ -24,6 +24,9 @@ export const treeAnswer = z.object({
   task: treeTask,
   after: z.array(treeTask).describe('its predecessors and theirs, the nearest first'),
   blocks: z.array(treeTask).describe('the tasks that still wait for it, directly or through others, the nearest first'),
+  children: z
+    .array(treeTask.extend({ name: text.optional().describe('of the call or the spawn that has made it') }))
+    .describe('its descendants, the nearest first; `via` is the parent'),
   edges: z.array(z.object({ from: text, to: text })).describe('all among these tasks: `to` runs after `from`'),
   isCut: z.boolean().describe('there may be more'),
 });

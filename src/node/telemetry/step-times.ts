@@ -4,7 +4,7 @@ import type { StateEvent } from '../../tasks/events.ts';
 import { logbookOf, type Task } from '../../tasks/task.ts';
 
 /** The part of a saved step that its span shows. */
-export type StepTime = Omit<StateEvent & { readonly kind: 'step' }, 'kind' | 'index' | 'task'>;
+export type StepTime = Pick<StateEvent & { readonly kind: 'step' }, 'name' | 'type' | 'fence' | 'startedTs' | 'ts' | 'failed'>;
 
 /** Limit of the tasks whose steps are remembered. The oldest are forgotten. */
 const maxTasks = 10_000;

@@ -2,6 +2,7 @@ import { baggageOf } from '../../core/baggage.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { indexOfFence, type Task } from '../../tasks/task.ts';
 import { textHash } from '../../tasks/text-hash.ts';
+import { isLoss } from '../../tasks/transitions.ts';
 import { type Attributes, attributesOf, type SpanName, type TraceSpan } from './otlp.ts';
 import type { StepTime } from './step-times.ts';
 import { sendSpanOf, submitterOf, type TracedTask } from './trace-context.ts';
@@ -25,7 +26,6 @@ const maxErrorLength = 1024;
 const operation = (name: string): Attributes => attributesOf({ 'messaging.operation.type': name, 'messaging.operation.name': name });
 const [system, sending, processing] = [attributesOf({ 'messaging.system': 'quorate' }), operation('send'), operation('process')];
 const answered: ReadonlySet<unknown> = new Set(['failed', 'attempts_exhausted', 'not_retryable']);
-const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'agent_gone', 'agent_replaced']);
 
 export const attemptOutcomes = ['succeeded', 'failed', 'lost', 'cancelled', 'released'] as const;
 
@@ -33,7 +33,7 @@ export const attemptOutcomes = ['succeeded', 'failed', 'lost', 'cancelled', 'rel
 export function attemptOutcomeOf({ state, reason }: TaskChange): (typeof attemptOutcomes)[number] {
   if (state === 'succeeded') return state;
   if (state === 'cancelled' || state === 'expired') return 'cancelled';
-  return answered.has(reason) ? 'failed' : losses.has(reason) ? 'lost' : 'released';
+  return answered.has(reason) ? 'failed' : isLoss(reason) ? 'lost' : 'released';
 }
 
 /** Cuts the time from a task's submission to its last step into waits and attempts, without gaps. */

@@ -1,6 +1,6 @@
 import type { TaskId } from '../../core/ids.ts';
 import { members } from '../../raft/configuration.ts';
-import type { StateEvent } from '../../tasks/events.ts';
+import { type StateEvent, tagsOf } from '../../tasks/events.ts';
 import type { ToldProgress } from '../../wire/frames.ts';
 import type { Context } from '../context.ts';
 import { inFrames } from '../outbox.ts';
@@ -86,7 +86,7 @@ export class TaskProgress {
       const { progress, note } = kept;
       if (task.state === 'assigned' || (before?.progress === progress && before.note === note)) continue;
       const { type, state, attempt, fence, agent, queue } = task;
-      const about = { task: task.id, type, state, attempt, fence, agent, queue, reason: undefined };
+      const about = { task: task.id, type, state, attempt, fence, agent, queue, reason: undefined, ...tagsOf(task) };
       events.push({ kind: 'task', index: applier.index, ts, ...about, progress, ...(note === undefined ? {} : { note }) });
     }
     if (events.length > 0) log.append(events);

@@ -58,6 +58,6 @@ describe('daemon: events of a node', () => {
   });
 
   it('are those of one task, and gaps', async () => {
-    expect(await printed('task', 'watch', 't1')).to.deep.equal([7, 9, 10]);
+    expect(await printed('task', 'watch', 't1', '--from', '6')).to.deep.equal([7, 9, 10]);
   });
 });
