@@ -80,6 +80,7 @@ function oneFewer(
     | 'areImpatient'
     | 'areWatching'
     | 'areJoined'
+    | 'areAsking'
   >,
 ): Clients {
   const { areLagging, areSleepy, arePatient, areQuick, areChatty, areStepping, areLocking, areImpatient, areWatching, ...left } = {

@@ -5,6 +5,7 @@ import { isGossipFrame } from '../../src/wire/gossip.ts';
 import { isPartitionFrame } from '../../src/wire/partition.ts';
 import { StatusLies } from '../attacks/status-lies.ts';
 import { CertifiedOnly } from '../invariants/approvals.ts';
+import { LoggedVotesHold } from '../invariants/logged-votes.ts';
 import { isBetrayed } from '../plan/plan.ts';
 import { buildOf } from '../world/build.ts';
 import type { Machine } from '../world/machine.ts';
@@ -12,21 +13,24 @@ import { foundingOf } from '../world/node-process.ts';
 import { simulatedKeys } from '../world/simulated-keys.ts';
 import { World, type WorldOptions } from '../world/world.ts';
 import { ForgetfulMembersAbstain } from './abstention.ts';
+import { Askers } from './askers.ts';
+import type { DeciderPorts } from './decider-ports.ts';
 import { Deciders } from './deciders.ts';
 import { BallotsInTime } from './ballots-in-time.ts';
 import { LyingGuard } from './lying-guard.ts';
 import { VoteChecker } from './vote-checker.ts';
 import { rules, Signers } from './signers.ts';
-import { changeAgain, voteAgain } from './still-voting.ts';
+import { changeAgain, endLoggedVotes, voteAgain } from './still-voting.ts';
 import { VoteLies } from './vote-lies.ts';
 
-const streams = { deciders: 11, lies: 14 };
+const streams = { deciders: 11, lies: 14, askers: 1004 };
 
 /** A world with certificates: the nodes' keys, the clients that open votes, the liars, and the invariants of votes. */
 export class GuardedWorld {
   readonly world: World;
   readonly #voteChecker: VoteChecker;
   readonly #deciders: Deciders;
+  readonly #askers: Askers | undefined;
   /** Undefined if a node may get a copy of its disk from before the loss. */
   readonly #abstention: ForgetfulMembersAbstain | undefined;
   /** By node. */
@@ -48,7 +52,7 @@ export class GuardedWorld {
       ids,
       guardOf: (_id, lies) => new LyingGuard({ rules, founding }, lies),
       onSend: (from, frame) => this.#onSend(from, frame),
-      invariants: [new CertifiedOnly(foundingOf(options.plan, ids), voteChecker, isLying)],
+      invariants: [new CertifiedOnly(foundingOf(options.plan, ids), voteChecker, isLying), new LoggedVotesHold()],
     });
     const random = this.world.stream(streams.lies);
     this.#lies = ids.map((id) => ({
@@ -56,7 +60,7 @@ export class GuardedWorld {
       status: new StatusLies({ id, clusterTag: 7, keys: simulatedKeys(id), random }),
     }));
     const { queue, machines } = this.world;
-    this.#deciders = new Deciders({
+    const ports: DeciderPorts = {
       queue,
       random: this.world.stream(streams.deciders),
       signers,
@@ -67,7 +71,9 @@ export class GuardedWorld {
       isHealed: () => this.world.isHealed,
       hasAutopilot: this.world.autopilotChecker !== undefined,
       isBetrayed: isBetrayed(options.plan),
-    });
+    };
+    this.#deciders = new Deciders(ports);
+    if (options.plan.clients.areAsking === true) this.#askers = new Askers({ ...ports, random: this.world.stream(streams.askers) });
   }
 
   get counts() {
@@ -76,11 +82,13 @@ export class GuardedWorld {
 
   start(deciders: number): void {
     this.#deciders.start(deciders);
+    this.#askers?.start();
   }
 
   /** Call it once the world has healed. */
   voteAgain(): void {
     voteAgain(this.world);
+    if (this.#askers !== undefined) endLoggedVotes(this.world);
   }
 
   /** Call it once the attacks have ended too. */

@@ -50,6 +50,14 @@ export function voteAgain(world: World): void {
   if (isOrphaned()) voteAgain(world);
 }
 
+/** Every vote in the log of a healed cluster must end there, although no client waits for it. */
+export function endLoggedVotes(world: World): void {
+  runUntil(world, 'decided-votes-take-effect', 'a vote stays open in its log', () => {
+    const leader = leaderOf(world);
+    return leader !== undefined && (leader.state.votes.open.size === 0 || world.observer.attackers.has(leader.id));
+  });
+}
+
 /**
  * Changes the members of a healed cluster by a vote: a voter leaves, or the epoch is renewed if that would end the
  * guard. Before that, people try to approve an eviction that lacks its payload. No change may have blocked the next.

@@ -1,5 +1,6 @@
 import { decodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
-import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
+import { endOfVote, type GuardedAction } from '../../src/byzantine/certificates/guard.ts';
+import { byzantineQuorum } from '../../src/byzantine/quorum.ts';
 import type { LogIndex, NodeId } from '../../src/core/ids.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { decodeConfigurationChange } from '../../src/raft/configuration-change.ts';
@@ -48,7 +49,7 @@ export class CertifiedOnly implements Invariant {
     if (this.#lies(id)) return;
     for (const entry of entries) {
       if (entry.kind === 'guarded')
-        hold(this.#isApproved(entry), this.name, () => `${id} saves an unapproved command at index ${entry.index}`);
+        hold(this.#isApproved(entry) || endsVote(entry), this.name, () => `${id} saves an unapproved command at index ${entry.index}`);
       else if (entry.kind === 'configuration')
         hold(this.#mayFollow(entry), this.name, () => `${id} saves an unapproved change of the voters at index ${entry.index}`);
     }
@@ -104,6 +105,13 @@ export class CertifiedOnly implements Invariant {
     if (found === undefined) throw new RangeError('the founding configuration is in force from the beginning');
     return found;
   }
+}
+
+/** The end of a logged vote may have any outcome, but needs a quorum too. */
+function endsVote({ data }: Entry): boolean {
+  const entry = decodeGuarded(data);
+  const certificate = entry?.kind === endOfVote.kind ? decodeCertificate(nodeHashes, entry.certificate) : undefined;
+  return certificate !== undefined && certificate.attesters.length >= byzantineQuorum(certificate.memberCount);
 }
 
 function proposalOf({ data }: Entry): string | undefined {

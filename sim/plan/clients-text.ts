@@ -29,6 +29,7 @@ const modifiers = [
   ['impatient', 'areImpatient'],
   ['watching', 'areWatching'],
   ['joined', 'areJoined'],
+  ['asking', 'areAsking'],
 ] as const;
 
 /** Reads the rest of a line `clients`, whose words may come in any order. There are no clients of other kinds. */
@@ -68,6 +69,7 @@ export function formatClients({
   return [
     `clients writers ${writers} readers ${readers} agents ${agents}`,
     deciders === 0 ? '' : ` deciders ${deciders}`,
+    more.areAsking ? ' asking' : '',
     people === 0 ? '' : ` people ${people}`,
     areLagging ? ' lagging' : '',
     areSleepy ? ' sleepy' : '',

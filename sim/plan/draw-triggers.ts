@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../src/core/random.ts';
-import { type Action, type Trigger, triggers, type Step } from './plan.ts';
+import { type Action, triggers, type Step } from './plan.ts';
 
 /**
  * Draws faults that follow events, for every other plan. They have a random stream of their own, so the rest of a plan
@@ -40,7 +40,7 @@ function drawFault(random: SeededRandom, nodes: number): Action {
   return faults[random.below(faults.length)] ?? { kind: 'crash', who };
 }
 
-function causeOf(trigger: Trigger, random: SeededRandom, nodes: number): Action | undefined {
+function causeOf(trigger: (typeof triggers)[number], random: SeededRandom, nodes: number): Action | undefined {
   const first = random.below(nodes);
   const some = (count: number): number[] => Array.from({ length: Math.min(nodes, count) }, (_, i) => (first + i) % nodes);
   if (trigger === 'hand-over') return { kind: 'transfer', who: some(2) };

@@ -9,6 +9,7 @@ import {
   type Action,
   calmPlan,
   triggers,
+  voteTriggers,
   type DiskSpeed,
   type Expectation,
   type FaultLine,
@@ -412,7 +413,8 @@ function readSteps(
 
 function readTrigger(r: LineReader, repeats: boolean): NonNullable<Step['on']> {
   const word = r.word();
-  const trigger = triggers.find((known) => known === word) ?? r.fail(`unknown event ${word}; the events are ${triggers.join(', ')}`);
+  const all = [...triggers, ...voteTriggers];
+  const trigger = all.find((known) => known === word) ?? r.fail(`unknown event ${word}; the events are ${all.join(', ')}`);
   return { trigger, afterUs: r.maybe('after') ? Math.round(r.number('ms', 0, 60_000) * 1000) : 0, repeats };
 }
 

@@ -146,7 +146,9 @@ export const isAdminAction = ({ kind }: Action): boolean =>
 
 /** The events that a step can follow (`sim/world/triggers.ts`). */
 export const triggers = ['election', 'hand-over', 'members', 'save', 'vote', 'snapshot', 'install'] as const;
-export type Trigger = (typeof triggers)[number];
+/** The events of Byzantine votes. Random plans draw no step for them. */
+export const voteTriggers = ['proposal', 'certificate'] as const;
+export type Trigger = (typeof triggers | typeof voteTriggers)[number];
 
 /** One fault: when it begins and how long it lasts, in virtual milliseconds. */
 export interface Step {
@@ -284,6 +286,8 @@ export interface Clients {
    * nodes have keys and verify certificates.
    */
   readonly deciders: number;
+  /** The deciders also ask for votes through the log: by idempotency keys, and for the approvals of tasks. */
+  readonly areAsking?: boolean;
   /** Workers that use the unmodified client library, and clients that submit tasks to them. */
   readonly people: number;
   /** The clocks of these workers are as slow as leases allow. */

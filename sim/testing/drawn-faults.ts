@@ -1,7 +1,9 @@
 import { defined } from '../../src/core/assert.ts';
+import type { NodeId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import { defaultSettings } from '../../src/tasks/queues.ts';
 import { isHeld } from '../../src/tasks/task.ts';
+import { voteTriggers } from '../plan/plan.ts';
 import type { Aim, Program } from './program.ts';
 import { type ProcessFault, type ProcessFaultKind, readScript, type StepMoment } from './script.ts';
 import { StepSweep } from './step-sweep.ts';
@@ -67,6 +69,7 @@ export class DrawnFaults {
     this.#stepSweep = new StepSweep(seed);
     this.#odds = oneOf(random, [1, 1, 1, 4]);
     this.#wave();
+    for (const trigger of voteTriggers) parts.world.triggers.next(trigger, (node) => this.#onVote(node));
   }
 
   /** The faults that have begun, as lines of a script that can be shrunk and replayed. */
@@ -109,6 +112,20 @@ export class DrawnFaults {
     if (open.some(({ last, attemptsBefore }) => isHeld(last.state) && last.attempt - attemptsBefore >= usualAttempts)) return;
     this.#stepSweep.onStruck(step);
     this.#deal(program, when, 'worker', { kind, forMs: kind === 'kill' ? 100 : longMs + 4000 });
+  }
+
+  /** In half of the runs a fault of nodes follows the first proposal, and in half the first certificate. */
+  #onVote(node: NodeId): void {
+    const random = this.#random;
+    const { world, story } = this.#parts;
+    if (random.below(2) === 0) return;
+    const it = `n${world.machines.findIndex(({ id }) => id === node) + 1}`;
+    const action = oneOf(random, ['crash leader', `crash ${it}`, 'crash all', 'pause leader', 'split leader | others']);
+    const fault = `for ${(200 + 100 * random.below(29)) / 1000}s ${action}`;
+    world.queue.after(1000 * drawDelay(random), () => {
+      this.#lines.push(`at ${Math.round(story.now()) / 1000}s ${fault}`);
+      this.#injector.schedule(readScript([fault], world.size).plan);
+    });
   }
 
   get #hadLong(): boolean {

@@ -9,6 +9,7 @@ import { queueRoutes } from '../../src/api/routes/queues.ts';
 import { reservationRoutes } from '../../src/api/routes/reservations.ts';
 import { scheduleRoutes } from '../../src/api/routes/schedules.ts';
 import { stepRoutes } from '../../src/api/routes/steps.ts';
+import { voteRoutes } from '../../src/api/routes/votes.ts';
 import type { Timers } from '../../src/core/clock.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { HttpApi } from '../clients/http-api.ts';
@@ -25,6 +26,7 @@ const moreRoutes = [
   reservationRoutes,
   scheduleRoutes,
   stepRoutes,
+  voteRoutes,
 ];
 
 /**

@@ -7,9 +7,12 @@ import { type ResultChecker, refusalOfMisfit } from '../../src/node/work/result-
 import { ClientNetwork } from '../clients/client-network.ts';
 import { urlOf } from '../clients/people.ts';
 import type { Invariant } from '../invariants/invariant.ts';
+import { LoggedVotesHold } from '../invariants/logged-votes.ts';
 import type { Mark } from '../trace.ts';
 import { World } from '../world/world.ts';
 import { Ambient, placeHere, type Place, RealWaitError } from './ambient.ts';
+import { Ballots } from './ballots.ts';
+import { electorateOf } from './electorate.ts';
 import { callersClient } from './callers-client.ts';
 import { nodeApisOf } from './node-apis.ts';
 import { Faults } from './faults.ts';
@@ -43,7 +46,7 @@ export interface FailureCause {
 }
 
 /** Random streams of the world that it doesn't use itself. */
-const streams = { network: 1001, processes: 1002, faults: 1003 } as const;
+const streams = { network: 1001, processes: 1002, faults: 1003, ballots: 1004 } as const;
 /** Events after which the event loop runs at the latest, so that a test runner's timeout can fire. */
 const maxBatch = 5000;
 /** Longest wait for the first leader. The test begins then, with or without one. */
@@ -74,6 +77,9 @@ export class Trial {
   readonly #ambient = new Ambient((error) => this.#fail({ blame: 'test', error }));
   readonly #network: ClientNetwork;
   readonly #clocks: WallClocks;
+  readonly #ballots: Ballots;
+  /** Undefined if the nodes are too few for votes. */
+  readonly #genesis: string | undefined;
   /** By task and its number of `retry --from`. */
   readonly #knownSteps = new Map<string, Set<string>>();
   readonly #shared: SharedParts;
@@ -95,10 +101,13 @@ export class Trial {
     this.#script = readScript(faults === 'random' ? [] : faults, nodes);
     const { story } = this;
     const onMark = (mark: Mark): void => this.#onMark(mark);
+    const electorate = electorateOf(nodes);
+    this.#genesis = electorate?.genesis;
     const world = new World({
+      ...electorate?.options,
       seed,
       plan: this.#script.plan,
-      invariants: [story, ...invariants],
+      invariants: [story, new LoggedVotesHold(), ...invariants],
       onMark,
       hasUserClients: true,
       checkResult,
@@ -108,7 +117,13 @@ export class Trial {
     this.world = world;
     this.faults = new Faults({ world, story, programs: this.#programs, onWrong: (error) => this.#fail({ blame: 'test', error }) });
     this.#network = new ClientNetwork({ queue, random: world.stream(streams.network), apiOf });
-    this.#clocks = new WallClocks(world, story);
+    this.#ballots = new Ballots({
+      world,
+      story,
+      random: world.stream(streams.ballots),
+      onWrong: (error) => this.#fail({ blame: 'test', error }),
+    });
+    this.#clocks = new WallClocks(world, story, this.#ballots);
     this.#shared = {
       queue,
       network: this.#network,
@@ -258,6 +273,11 @@ export class Trial {
         return workerOf({ ...agent, id }, story, (main) => this.#launch(id, main));
       },
       program: (name, main) => void this.#launch(name, main),
+      ballots: (rule) => {
+        if (this.#genesis === undefined) throw new RangeError('votes need at least 4 nodes; write simulate({ nodes: 4 }, …)');
+        this.#ballots.set(rule);
+      },
+      genesis: this.#genesis ?? '',
       run: (duration) => this.#unawaited.watch('run', run(duration)),
       skip: (duration) => this.#unawaited.watch('skip', skip(duration)),
       sleep,

@@ -8,7 +8,7 @@ import type { TypedHandler } from '../../src/client/worker/typed-handler.ts';
 export type Duration = number | `${number}${'' | ' '}${'ms' | 's' | 'm' | 'min' | 'h' | 'd'}`;
 
 export interface SimulateOptions {
-  /** Nodes of the cluster, 1 to 15; 3 when absent. */
+  /** Nodes of the cluster, 1 to 15; 3 when absent. Votes need at least 4. */
   readonly nodes?: number | undefined;
   /** The test runs once with each seed from 1 to this; 50 when absent. `QUORATE_SEEDS` takes precedence. */
   readonly seeds?: number | undefined;
@@ -50,6 +50,25 @@ export interface SimulatedWorker {
   drain(options?: { readonly deadlineMs?: number }): Promise<void>;
 }
 
+/** An open vote, as a member sees it. */
+export interface SimulatedVote {
+  readonly id: string;
+  readonly kind: string;
+  readonly subject: string;
+  /** The text that is voted on. An object is its JSON. */
+  readonly payload: string;
+  readonly options: readonly string[];
+  /** For `ctx.vote`: the task that asks, and the name of its wait. */
+  readonly task: string | undefined;
+  readonly step: string | undefined;
+}
+
+/**
+ * The choice of all members, a list with the choice of each node, or a function of the vote and the node's name, such
+ * as `n1`. A member without a choice casts no ballot for now, and the function is asked again.
+ */
+export type BallotRule = string | readonly (string | undefined)[] | ((vote: SimulatedVote, node: string) => string | undefined);
+
 /** One run of a test: a new cluster, and the means to use it. */
 export interface Simulation {
   readonly seed: number;
@@ -61,6 +80,10 @@ export interface Simulation {
    * what it has declared is lost.
    */
   readonly program: (name: string, main: (client: QuorateClient) => unknown) => void;
+  /** Says how the members vote from now on, also on open votes. Until the first call, no member casts a ballot. */
+  readonly ballots: (rule: BallotRule) => void;
+  /** The text of the cluster's `genesis.json`, with which its certificates can be verified. It needs 4 nodes. */
+  readonly genesis: string;
   /** Lets this much simulated time pass. */
   readonly run: (duration: Duration) => Promise<void>;
   /**

@@ -3,6 +3,7 @@ import { spanText } from '../../src/tasks/gates/gate.ts';
 import { isHeld, type Task } from '../../src/tasks/task.ts';
 import { startUnixMs } from '../world/machine-clock.ts';
 import type { World } from '../world/world.ts';
+import type { Ballots } from './ballots.ts';
 import type { Story } from './story.ts';
 
 /** A single node follows its clock at once only for a month (`LogTime`). */
@@ -16,12 +17,14 @@ const maxWorkMs = 60_000;
 export class WallClocks {
   readonly #world: World;
   readonly #story: Story;
+  readonly #ballots: Ballots;
   #aheadMs = 0;
   #followedUs = 0;
 
-  constructor(world: World, story: Story) {
+  constructor(world: World, story: Story, ballots: Ballots) {
     this.#world = world;
     this.#story = story;
+    this.#ballots = ballots;
   }
 
   get unixMs(): number {
@@ -51,7 +54,7 @@ export class WallClocks {
   }
 
   #jump(mostMs: number): void {
-    const ahead = (this.#openTasks() ?? []).map((task) => this.#idleMsOf(task)).filter((ms) => ms > 0);
+    const ahead = [...(this.#openTasks() ?? []).map((task) => this.#idleMsOf(task)), this.#idleMsOfVotes()].filter((ms) => ms > 0);
     const byMs = ahead.reduce((least, ms) => Math.min(least, ms), Math.min(mostMs, maxJumpMs));
     this.#story.tell('clocks', `skip ${spanText(byMs)}`);
     this.#followedUs = this.#world.queue.nowUs + 1000 * followMs;
@@ -61,7 +64,12 @@ export class WallClocks {
   /** True if only time, or the test, can bring a task further. */
   #isQuiet(): boolean {
     if (this.#story.running.size > 0 || this.#world.queue.nowUs < this.#followedUs) return false;
-    return this.#openTasks()?.every((task) => this.#idleMsOf(task) > 0) === true;
+    return this.#openTasks()?.every((task) => this.#idleMsOf(task) > 0) === true && this.#idleMsOfVotes() > 0;
+  }
+
+  #idleMsOfVotes(): number {
+    const { leader } = this.#world;
+    return leader === undefined ? 0 : this.#ballots.idleMsAt(this.#world.machine(leader), this.unixMs);
   }
 
   /** How long nothing happens to the task by itself. */

@@ -15,6 +15,7 @@ import type { Guard } from '../../src/replica/guarded/guard.ts';
 import { type ReplicaOptions } from '../../src/replica/replica-options.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import type { SmallFiles, Start } from '../../src/storage/start-files.ts';
+import type { VotePorts } from '../../src/voting/context.ts';
 import { HttpApi } from '../clients/http-api.ts';
 import { type NodeApi, urlOf } from '../clients/people.ts';
 import { cancellable } from '../clients/surroundings.ts';
@@ -46,6 +47,8 @@ export interface NodeSettings extends Timeouts, Pick<ReplicaOptions, 'snapshotBy
   readonly regions: Plan['regions'];
   readonly stateVersion: number;
   readonly hasVotes: boolean;
+  /** In place of the cheap signatures of votes. */
+  readonly signatures?: Pick<VotePorts, 'sign' | 'verify'> | undefined;
   readonly hasAutopilot: boolean;
   /** The newest state version that the node knows at first. */
   readonly release: number;
@@ -308,9 +311,9 @@ export class NodeProcess {
   }
 
   get #voteKeys(): AssemblyPorts['voteKeys'] {
-    const { id, clock } = this.#parts;
+    const { id, clock, settings } = this.#parts;
     const createKey = () => simulatedAgreementKey(`${id} ${clock.monotonicMs()}`);
-    return { hashes: simulatedHashes, verify: simulatedVerify, sign: simulatedSign(id), createKey };
+    return { hashes: simulatedHashes, verify: simulatedVerify, sign: simulatedSign(id), ...settings.signatures, createKey };
   }
 
   get #keys(): NodeKeys {

@@ -1,13 +1,15 @@
 import type { NodeId } from '../../src/core/ids.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
+import type { Replica } from '../../src/replica/replica.ts';
 import type { SaveBatch } from '../../src/storage/store.ts';
-import type { Invariant, NodeView } from '../invariants/invariant.ts';
+import type { AppliedCommand, Invariant, NodeView } from '../invariants/invariant.ts';
 import type { Trigger } from '../plan/plan.ts';
 
 /** Tells the steps of a plan of the events that they wait for. It listens like an invariant, and checks nothing. */
 export class Triggers implements Invariant {
   readonly name = '';
   readonly #waiting = new Map<Trigger, ((node: NodeId) => void)[]>();
+  readonly #certified = new Set<string>();
 
   /** Calls back once, in the middle of the turn in which the event next happens. */
   next(trigger: Trigger, job: (node: NodeId) => void): void {
@@ -36,6 +38,20 @@ export class Triggers implements Invariant {
 
   onSnapshotTaken({ id }: NodeView): void {
     this.#give('snapshot', id);
+  }
+
+  onCommand({ id }: NodeView, { command: { command }, result, isFirst }: AppliedCommand): void {
+    if (isFirst && result.ok && (command.op === 'OpenVote' || command.op === 'ProposeVote')) this.#give('proposal', id);
+  }
+
+  onProcess({ id, events }: Replica): void {
+    events.subscribe((batch) => {
+      for (const event of batch) {
+        if (event.kind !== 'vote' || event.ended === undefined || this.#certified.has(event.proposal)) continue;
+        this.#certified.add(event.proposal);
+        this.#give('certificate', id);
+      }
+    });
   }
 
   #give(trigger: Trigger, node: NodeId): void {

@@ -31,7 +31,7 @@ import { noFaults } from './fault-counts.ts';
 import { Load } from './load.ts';
 import { Machine, type MachineWorld } from './machine.ts';
 import { startUnixMs } from './machine-clock.ts';
-import { foundingOf, settingsOf } from './node-process.ts';
+import { foundingOf, type NodeSettings, settingsOf } from './node-process.ts';
 import { assertMicrotasksRun, runMicrotasks } from '../clients/microtasks.ts';
 import { People } from '../clients/people.ts';
 import { Rivals } from '../clients/rivals/rivals.ts';
@@ -60,6 +60,8 @@ export interface WorldOptions extends Listeners {
   readonly ids?: readonly NodeId[];
   /** Returns the guard by which a node verifies certificates; a new one for each start. By default none are needed. */
   readonly guardOf?: (id: NodeId, lies: () => boolean) => Guard;
+  /** Gives the nodes votes with real signatures, also without deciders. */
+  readonly signaturesOf?: (id: NodeId) => NodeSettings['signatures'];
   /** Returns the certificate for an action that a leader wants to take by itself, if the nodes hold no votes. */
   readonly approvalOf?: (id: NodeId, action: GuardedAction, mayAsk: boolean) => string | undefined;
   /** Called with each frame that a node sends. Returns the frames that leave its machine instead. */
@@ -226,7 +228,7 @@ export class World implements MachineWorld {
   }
 
   #makeMachines(ids: readonly NodeId[]): readonly Machine[] {
-    const { plan, seed, earlier, hasUserClients, checkResult } = this.#options;
+    const { plan, seed, earlier, hasUserClients, checkResult, signaturesOf } = this.#options;
     const crashRandom = this.#crashRandom;
     return ids.map(
       (id, index) =>
@@ -234,7 +236,11 @@ export class World implements MachineWorld {
           {
             index,
             id,
-            settings: { ...settingsOf(plan, ids, index, hasUserClients), checkResult },
+            settings: {
+              ...settingsOf(plan, ids, index, hasUserClients),
+              checkResult,
+              ...(signaturesOf && { hasVotes: true, signatures: signaturesOf(id) }),
+            },
             earlier,
             disk: plan.storage === 'level' ? new LevelDisk(id, crashRandom) : new MemoryDisk(crashRandom),
             random: this.stream(streams.nodes + index),

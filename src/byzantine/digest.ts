@@ -8,6 +8,8 @@ export type Digest = string & { readonly [brand]: 'Digest' };
 
 const pattern = /^[0-9a-f]{64}$/;
 
+export const isDigest = (value: unknown): value is Digest => typeof value === 'string' && pattern.test(value);
+
 // The only casts to `Digest`.
 
 /** The digest that these 32 bytes are. */

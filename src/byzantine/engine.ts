@@ -177,6 +177,12 @@ export class Engine {
     for (const [member, peer] of this.#peers) if (peer.remindAtMs <= nowMs) this.#remind(member, peer, nowMs);
   }
 
+  /** Ends this member's time to vote before its deadline. */
+  endBallots(nowMs: number): void {
+    this.#timers.endBallots(nowMs);
+    this.tick(nowMs);
+  }
+
   /** The link to the member was restored: the next tick, due now, sends what the member lacks. */
   reconnected(member: MemberIndex, nowMs: number): void {
     this.#peers.get(member)?.hurry(nowMs);

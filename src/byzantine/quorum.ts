@@ -20,3 +20,13 @@ export interface GroupSizes {
 }
 
 export const groupSizes = (n: number): GroupSizes => ({ n, quorum: byzantineQuorum(n), honestPart: honestPart(n) });
+
+/**
+ * The ballots that a vote needs among `n` members, if it needed `minSupport` among `was`. If it needed a quorum or all
+ * members, it still does. Otherwise the number stays the same, within the limits.
+ */
+export function supportAmong(n: number, was: number, minSupport: number): number {
+  const quorum = byzantineQuorum(n);
+  if (minSupport === byzantineQuorum(was)) return quorum;
+  return minSupport === was ? n : Math.min(n, Math.max(quorum, minSupport));
+}

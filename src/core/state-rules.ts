@@ -192,4 +192,6 @@ export const versionWith = {
   fullMailboxesRefuse: 10,
   /** A success that reports no amount of a budget's unit is not free. */
   unreportedUnits: 10,
+  /** The log has the votes of idempotency keys, approvals and handlers, and their certificates. */
+  loggedVotes: 10,
 } as const;

@@ -79,6 +79,8 @@ import { upgradeStatus } from './upgrade/upgrade-status.ts';
 import { UpgradeSteps } from './upgrade/upgrade-steps.ts';
 import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views.ts';
 import type { Voting } from '../voting/votes.ts';
+import { LoggedVoteDriver } from './votes/logged-vote-driver.ts';
+import { VoteOpener } from './votes/vote-opener.ts';
 import { untilCertified } from './votes/vote-wait.ts';
 import { Deletions, settle, Waits } from './waits.ts';
 import { PrefixWatches } from './prefix-watches.ts';
@@ -131,6 +133,8 @@ export class LocalService implements NodeService {
   readonly #waits: Waits;
   readonly #roomWaits: RoomWaits;
   readonly #deletions: Deletions;
+  readonly #loggedVotes: LoggedVoteDriver;
+  readonly #voteOpener: VoteOpener;
   readonly cells: CellBook | undefined;
 
   constructor(parts: ServiceParts) {
@@ -162,6 +166,8 @@ export class LocalService implements NodeService {
     this.locks = new LockDesk(this.#replica, this.#waits);
     this.watches = new PrefixWatches(this.#replica, this.#waits);
     this.#roomWaits = new RoomWaits({ state: () => this.state(), clock: parts.clock, timers: parts.timers });
+    this.#loggedVotes = new LoggedVoteDriver({ replica: this.#replica, voting: () => this.votes, clock });
+    this.#voteOpener = new VoteOpener({ node: this, driver: this.#loggedVotes, voting: () => this.#voting() });
   }
 
   #makeOutputKeeper(): OutputKeeper {
@@ -300,14 +306,15 @@ export class LocalService implements NodeService {
     return this.#waits.subscribe(listener);
   }
 
-  /** True while output waits for its way into the log. */
+  /** True while output waits for its way into the log, or the log has open votes. */
   get needsTicks(): boolean {
-    return !this.#outputKeeper.isIdle;
+    return !this.#outputKeeper.isIdle || this.#loggedVotes.needsTicks;
   }
 
   tick(): void {
     this.steps.tick();
     this.#outputKeeper.tick();
+    this.#loggedVotes.tick();
     this.#waits.onTick(this.#replica.requests.isMinority);
   }
 
@@ -569,8 +576,8 @@ export class LocalService implements NodeService {
 
   // Votes.
 
-  openVote(request: VoteRequest, options: RequestBounds & { readonly idempotencyKey?: string | undefined } = {}): Promise<OpenedVote> {
-    return settle((done) => this.#voting().open(request, options.idempotencyKey, done), options.signal, true);
+  openVote(request: VoteRequest, { idempotencyKey, ...bounds }: Omit<SubmitOptions, 'by'> = {}): Promise<OpenedVote> {
+    return this.#voteOpener.open(request, idempotencyKey, bounds);
   }
 
   castBallot(id: string, option: string, options: RequestBounds = {}): Promise<void> {

@@ -507,7 +507,7 @@ export interface NodeService {
   snapshot(options?: SnapshotOptions): Promise<SnapshotDownload>;
   /** The Byzantine votes that this node knows; undefined if it is not a member of the epoch. */
   readonly votes: VoteService | undefined;
-  /** Resolves when the vote is durable on this node. */
+  /** Resolves when the vote is durable: on this node, or in the log. */
   openVote(request: VoteRequest, options?: RequestBounds & { readonly idempotencyKey?: string | undefined }): Promise<OpenedVote>;
   /** Casts this node's only ballot. Resolves when it is durable. */
   castBallot(id: string, option: string, options?: RequestBounds): Promise<void>;

@@ -61,6 +61,9 @@ import { joinMember } from './commands/join-member.ts';
 import { keepOutput } from './commands/keep-output.ts';
 import { moveSeat } from './commands/move-seat.ts';
 import { nameHeirs } from './commands/name-heirs.ts';
+import { dropVote } from './commands/drop-vote.ts';
+import { openVote } from './commands/open-vote.ts';
+import { proposeVote } from './commands/propose-vote.ts';
 import { openGate } from './commands/open-gate.ts';
 import { openSession } from './commands/open-session.ts';
 import { pauseSchedule } from './commands/pause-schedule.ts';
@@ -219,6 +222,9 @@ const types = [
   returnTicket,
   expireTickets,
   breakLock,
+  openVote,
+  proposeVote,
+  dropVote,
 ] as const;
 
 type In<Type> = Type extends CommandType<string, infer One> ? One : never;

@@ -1,8 +1,10 @@
+import { approval } from '../byzantine/certificates/guard.ts';
+import type { Failure } from '../core/errors.ts';
 import { isTaskId, type LogIndex, taskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
 import type { Decision } from './decisions.ts';
-import { accepted, type CommandOutcome, type ApplyContext, refused, unknownTask, wrongState } from './apply-context.ts';
+import { accepted, type CommandOutcome, type ApplyContext, done, refused, unknownTask, wrongState } from './apply-context.ts';
 import { keyLength, maxOpenings } from './bounds.ts';
 import { isPlain } from './secrets.ts';
 import { isTerminal } from '../tasks/task.ts';
@@ -12,10 +14,47 @@ import { end } from '../tasks/transitions.ts';
 import { approve } from '../tasks/unblocking.ts';
 
 /** An approved action. The caller has verified its certificate against the current epoch. */
-export interface GuardedCommand extends Omit<Decision, 'index' | 'ts'> {
+interface ApprovedAction extends Omit<Decision, 'index' | 'ts'> {
   readonly payload: string;
   /** Unix milliseconds, from the proposal. The action must not be carried out later. */
   readonly notAfterMs: number;
+}
+
+/** The outcome of a vote, whichever it is. The caller has verified its certificate against the current epoch. */
+export interface VoteEnd extends ApprovedAction {
+  /** The option that has won; undefined without consensus. */
+  readonly option: string | undefined;
+  /** In base64. */
+  readonly certificate: string;
+  /** JSON text, as a handler gets it. */
+  readonly decision: string;
+}
+
+export type GuardedCommand = ApprovedAction | VoteEnd;
+
+export const enact = (context: ApplyContext, command: GuardedCommand): CommandOutcome =>
+  'certificate' in command ? endVote(context, command) : carryOut(context, command);
+
+/** Why `enact` would reject a new command. Changes nothing, so that a leader can ask before it enters the log. */
+export function refusalOfGuarded(context: ApplyContext, command: GuardedCommand): Failure | undefined {
+  const deed =
+    'certificate' in command ? (context.votes.withId(command.proposal) === undefined ? unknownVote : done) : deedOf(context, command);
+  return typeof deed === 'function' || deed.ok ? undefined : deed.failure;
+}
+
+const unknownVote = refused('not_found', 'the log has no open vote with this id');
+
+/** Ends the logged vote whose proposal the certificate is for, and passes the outcome to its asker. */
+function endVote(context: ApplyContext, { option, certificate, decision: _decision, ...action }: VoteEnd): CommandOutcome {
+  const vote = context.votes.withId(action.proposal);
+  if (vote?.proposal === undefined) return unknownVote;
+  const { key, asker, terms } = vote;
+  context.votes.delete(vote);
+  if (asker.is === 'step') return done;
+  context.votes.remember({ key, request: asker.request, id: vote.proposal.id, certificate });
+  // If the task has ended or the decision has expired, the vote ends without an effect.
+  if (asker.is === 'approval' && option === approval) carryOut(context, { ...action, payload: terms.payload });
+  return done;
 }
 
 /** How long a secret is unlocked: by default, and at most. */
@@ -25,7 +64,7 @@ const unlockMs = { usual: 60_000, most: 3_600_000 };
  * Carries out an approved action once. If it is rejected, nothing has changed, and it may be tried again until it
  * expires.
  */
-export function enact(context: ApplyContext, command: GuardedCommand): CommandOutcome {
+function carryOut(context: ApplyContext, command: ApprovedAction): CommandOutcome {
   const { decisions, index, ts } = context;
   const { payload: _payload, notAfterMs: _notAfterMs, ...approved } = command;
   const known = decisions.get(approved.proposal, approved.subject);
@@ -42,11 +81,8 @@ export function enact(context: ApplyContext, command: GuardedCommand): CommandOu
 /** Changes the state as approved. */
 type Deed = () => void;
 
-/**
- * Returns the function that carries out a new decision, or the reason why it can't be carried out. Changes nothing by
- * itself, so that a leader can check a decision before it enters the log.
- */
-export function deedOf(context: ApplyContext, { payload, notAfterMs, ...approved }: GuardedCommand): Deed | CommandOutcome {
+/** Returns the function that carries out a new decision, or the reason why it can't be carried out. */
+function deedOf(context: ApplyContext, { payload, notAfterMs, ...approved }: ApprovedAction): Deed | CommandOutcome {
   const { decisions, ts } = context;
   const { kind, subject } = approved;
   if (decisions.isForgotten(approved))

@@ -36,10 +36,11 @@ import { batchDueTs } from './row-rules.ts';
 import type { SnapshotRecord } from './snapshot/snapshot-fields.ts';
 import type { Copies } from './copies.ts';
 import { Decisions } from './decisions.ts';
-import { deedOf, enact, type GuardedCommand } from './enact.ts';
+import { enact, type GuardedCommand, refusalOfGuarded } from './enact.ts';
 import { IdempotencyKeys } from './idempotency.ts';
 import { KeyValue } from './key-value.ts';
 import { Locks } from './locks.ts';
+import { LoggedVotes } from './logged-votes.ts';
 import type { CommandOutcome, ApplyContext } from './apply-context.ts';
 import { type EpochRecord, EpochTable, MemberTable } from './members.ts';
 import { Messages } from './messages.ts';
@@ -109,6 +110,7 @@ export class ClusterState {
   readonly handles: ApplyContext['handles'] = { key: undefined };
   readonly epochs = new EpochTable();
   readonly decisions: Decisions;
+  readonly votes = new LoggedVotes();
   #version: number;
   #ts = 0;
   #index: LogIndex = 0;
@@ -179,8 +181,7 @@ export class ClusterState {
 
   /** Reason why a guarded command would be rejected at present. */
   refusalOf(command: GuardedCommand): Failure | undefined {
-    const deed = deedOf(this.#context([], []), command);
-    return typeof deed === 'function' || deed.ok ? undefined : deed.failure;
+    return refusalOfGuarded(this.#context([], []), command);
   }
 
   /** Begins a new epoch. The caller has checked that its members may follow the previous ones. */
@@ -409,7 +410,9 @@ export class ClusterState {
       placement: this.placement,
       notifier: this.notifier,
       secrets,
+      epochs: this.epochs,
       decisions,
+      votes: this.votes,
       tokens,
       index: this.#index,
       ts: this.#ts,

@@ -72,6 +72,23 @@ export function certificateDocument(certificate: Certificate, configuration: Epo
   };
 }
 
+/** The end of a vote, as its certificate has it. */
+export interface VoteDecision {
+  readonly id: string;
+  readonly state: 'decided' | 'no_consensus';
+  /** The option that won. Without consensus, it is `split` or `expired`. */
+  readonly outcome: string;
+  /** The votes of a bundle share this object. */
+  readonly certificate: CertificateDocument;
+}
+
+export function decisionIn(certificate: CertificateDocument, at: number): VoteDecision {
+  const item = certificate.items[at];
+  if (item === undefined) throw new RangeError(`the certificate has no item ${at}`);
+  const id = certificate.items.length === 1 ? certificate.id : `${certificate.id}.${at}`;
+  return { id, state: item.result, outcome: item.result === 'decided' ? item.option : item.reason, certificate };
+}
+
 /** The fields that differ between a file and the document of its proof, or that only one of them has. */
 export function alteredFields(file: Readonly<Record<string, unknown>>, made: CertificateDocument): readonly string[] {
   const fields: Record<string, unknown> = { ...made };

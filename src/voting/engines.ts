@@ -186,9 +186,10 @@ export class Engines {
    * Sends this node's own proposal again to silent members. A member without an opinion sends nothing, and it may not
    * know of the vote.
    */
-  #spread({ proposal, heard, reminders }: Instance): boolean {
-    const { self, links } = this.#parts;
-    if (proposal.proposal.proposer !== self || reminders > maxSpreads) return false;
+  #spread(instance: Instance): boolean {
+    const { self, links, open } = this.#parts;
+    const { proposal, heard, reminders } = instance;
+    if (proposal.proposal.proposer !== self || reminders > maxSpreads || open.logged.has(instance)) return false;
     const silent = links.others().filter((member) => !heard.has(member));
     for (const member of silent) links.push(member, { type: 'proposal', bytes: encodeSignedProposal(proposal) });
     return silent.length > 0;

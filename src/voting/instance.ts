@@ -18,6 +18,12 @@ import { type Saved, savedOf } from './vote-records.ts';
  */
 const maxReminderMs = 2000;
 
+/** A wait of `ctx.vote`. */
+export interface AskingStep {
+  readonly task: string;
+  readonly step: string;
+}
+
 /**
  * One vote at this node, from its proposal to its certificate: the engine that decides, the attestations, and the
  * payloads.
@@ -35,6 +41,8 @@ export class Instance {
   #choice: number | undefined;
   /** The token of the client that opened this vote here, since the node's start. */
   by: string | undefined;
+  /** The handler that waits for this vote, as far as the log has told since the node's start. */
+  asker: AskingStep | undefined;
   /** How often an agent was asked for this node's choice. */
   timesAsked = 0;
   attested: SignedAttestation | undefined;

@@ -9,6 +9,7 @@ import { priceOf, prices } from '../intake/budgets.ts';
 import { Admissions } from './admissions.ts';
 import type { VoteWord } from './early-records.ts';
 import type { Engines, EnginesParts } from './engines.ts';
+import type { Instance } from './instance.ts';
 import type { Opinions } from './opinions.ts';
 
 const askForPolicyEveryMs = 500;
@@ -45,11 +46,11 @@ export class Intake {
       case 'proposal':
         return this.#onProposal(record.bytes);
       case 'certificate':
-        return this.#onCertificate(record.bytes);
+        return this.onCertificate(record.bytes);
       case 'get':
         return this.#onGet(from, record.digest);
       case 'blob':
-        return this.#onPayload(record.bytes);
+        return this.onPayload(record.bytes);
       case 'policy':
         return this.#onPolicy(from, record.kinds, record.asks);
       case 'statement':
@@ -62,7 +63,7 @@ export class Intake {
     }
   }
 
-  /** Called when a member connects: sends it this node's policy and all open proposals. */
+  /** Called when a member connects: sends it this node's policy and the open proposals outside the log. */
   meet(member: MemberIndex): void {
     const { open, links, clock } = this.#parts;
     this.#askForPolicy(member);
@@ -70,7 +71,8 @@ export class Intake {
     let hasRoom = true;
     for (const instance of open) {
       instance.heard.delete(member);
-      hasRoom &&= links.answer(member, { type: 'proposal', bytes: encodeSignedProposal(instance.proposal) });
+      if (!open.logged.has(instance))
+        hasRoom &&= links.answer(member, { type: 'proposal', bytes: encodeSignedProposal(instance.proposal) });
       instance.engine?.reconnected(member, clock.monotonicMs());
       instance.arm(clock.monotonicMs());
       open.touch(instance);
@@ -103,7 +105,7 @@ export class Intake {
   }
 
   #onProposal(bytes: Uint8Array): void {
-    const { trust, boot, open, certificates, opinions, early, clock } = this.#parts;
+    const { trust, boot, open, certificates, early, clock } = this.#parts;
     const signed = decodeSignedProposal(trust.hashes, bytes);
     if (signed !== undefined && (open.has(signed.id) || certificates.has(signed.id))) return;
     if (signed === undefined) return this.#refuse();
@@ -112,13 +114,18 @@ export class Intake {
     if (charge === undefined) return early.postpone(signed.id, clock.monotonicMs());
     if (invalidField(signed, trust.configuration, trust.verify) !== undefined) return this.#refuse();
     charge();
-    const instance = open.begin(signed);
-    if (!instance.isComplete) instance.arm(clock.monotonicMs());
-    opinions.consider(instance);
-    for (const each of early.take(signed.id)) this.take(each.from, each.record);
+    return this.onBegun(open.begin(signed));
   }
 
-  #onCertificate(bytes: Uint8Array): void {
+  /** Takes part in a vote that has just begun here, with the records that have arrived before it. */
+  onBegun(instance: Instance): void {
+    const { opinions, early, clock } = this.#parts;
+    if (!instance.isComplete) instance.arm(clock.monotonicMs());
+    opinions.consider(instance);
+    for (const each of early.take(instance.proposal.id)) this.take(each.from, each.record);
+  }
+
+  onCertificate(bytes: Uint8Array): void {
     const { trust, certificates, engines } = this.#parts;
     const certificate = decodeCertificate(trust.hashes, bytes);
     if (certificate === undefined) return this.#refuse();
@@ -147,7 +154,8 @@ export class Intake {
     if (certificate !== undefined) return void links.answer(from, { type: 'certificate', bytes: certificate });
     const instance = open.get(wanted);
     if (instance !== undefined) {
-      if (!instance.heard.has(from)) links.answer(from, { type: 'proposal', bytes: encodeSignedProposal(instance.proposal) });
+      if (!instance.heard.has(from) && !open.logged.has(instance))
+        links.answer(from, { type: 'proposal', bytes: encodeSignedProposal(instance.proposal) });
       if (instance.attested !== undefined) links.answer(from, { type: 'attestation', attestation: instance.attested });
       return;
     }
@@ -155,7 +163,7 @@ export class Intake {
     if (payload !== undefined) links.answer(from, { type: 'blob', bytes: payload });
   }
 
-  #onPayload(bytes: Uint8Array): void {
+  onPayload(bytes: Uint8Array): void {
     const { open, opinions, clock } = this.#parts;
     for (const instance of open.hold(bytes)) {
       if (!instance.isComplete) instance.hurry(clock.monotonicMs());

@@ -5,7 +5,7 @@ import type { Hashes } from '../byzantine/crypto.ts';
 import { type Digest, digestOf } from '../byzantine/digest.ts';
 import { encodeSignedProposal, proposalId, proposalMessage } from '../byzantine/encoding/encoding.ts';
 import { type Proposal, type ProposalId, proposalLimits, type SignedProposal } from '../byzantine/proposal.ts';
-import { byzantineQuorum, faultTolerance } from '../byzantine/quorum.ts';
+import { byzantineQuorum, faultTolerance, supportAmong } from '../byzantine/quorum.ts';
 import { defined } from '../core/assert.ts';
 import { type Answer, type Failure, failure } from '../core/errors.ts';
 import type { VoteContext } from './context.ts';
@@ -61,6 +61,18 @@ export class NewVotes {
     this.#put(proposal, [...payloads.values()]);
   }
 
+  /**
+   * Signs a proposal for the log, and shows it to no member. If it renews the proposal `before`, the time to act stays.
+   */
+  sign(request: VoteRequest, before?: Proposal): SignedProposal | Failure {
+    const proposal = this.#proposalOf([request]);
+    if (before === undefined) return this.#signed(proposal);
+    const { configuration, configurationOf } = this.#parts;
+    const was = (configurationOf(before.epoch) ?? configuration).members.length;
+    const minSupport = supportAmong(configuration.members.length, was, before.minSupport);
+    return this.#signed({ ...proposal, minSupport, notAfterMs: before.notAfterMs });
+  }
+
   #answer(opened: ProposalId | Failure, done: (answer: Answer<ProposalId>) => void): void {
     if (typeof opened !== 'string') return done({ ok: false, failure: opened });
     return this.#parts.flush.afterSave(() => done({ ok: true, value: opened }));
@@ -76,13 +88,21 @@ export class NewVotes {
     );
   }
 
-  #put(proposal: Proposal, payloads: readonly Uint8Array[], by?: string): ProposalId | Failure {
-    const { trust, sign, clock, open, opinions, links } = this.#parts;
+  #signed(proposal: Proposal): SignedProposal | Failure {
+    const { trust, sign } = this.#parts;
     const id = proposalId(trust.hashes, proposal);
     const signed: SignedProposal = { id, proposal, signature: sign(proposalMessage(id)) };
     // This node's own signature needs no check.
     const field = invalidField(signed, trust.configuration, () => true);
-    if (field !== undefined) return failure('invalid_argument', `body ${field}: not valid in this cluster`, { path: field, in: 'body' });
+    return field === undefined
+      ? signed
+      : failure('invalid_argument', `body ${field}: not valid in this cluster`, { path: field, in: 'body' });
+  }
+
+  #put(proposal: Proposal, payloads: readonly Uint8Array[], by?: string): ProposalId | Failure {
+    const { clock, open, opinions, links } = this.#parts;
+    const signed = this.#signed(proposal);
+    if ('code' in signed) return signed;
     const instance = open.begin(signed);
     instance.by = by;
     links.pushToAll({ type: 'proposal', bytes: encodeSignedProposal(signed) });
@@ -92,7 +112,7 @@ export class NewVotes {
     }
     instance.arm(clock.monotonicMs());
     opinions.consider(instance);
-    return id;
+    return signed.id;
   }
 
   /** Returns the reason to reject the requests; undefined if they are valid. */
@@ -156,8 +176,8 @@ const maxKeys = 10_000;
 const encoder = new TextEncoder();
 
 /**
- * The votes that clients opened here with idempotency keys, so that a retried request doesn't open a second vote. They
- * are as durable as the votes.
+ * The votes that clients opened here with idempotency keys, outside the log: votes on the members, and all votes before
+ * state version 10. A request that is retried at this node opens no second vote. They are as durable as the votes.
  */
 export class Repeats {
   readonly #hashes: Hashes;
@@ -169,6 +189,10 @@ export class Repeats {
     this.#hashes = hashes;
     this.#flush = flush;
     for (const repeat of stored) this.#opened.set(repeat.key, repeat);
+  }
+
+  has(key: string): boolean {
+    return this.#opened.has(this.#digestOf(key));
   }
 
   /** Returns the vote that was opened with this key. */

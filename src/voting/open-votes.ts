@@ -9,7 +9,15 @@ import { emptyBytes } from '../core/bytes.ts';
 import { Room } from '../intake/room.ts';
 import type { VoteContext } from './context.ts';
 import { Instance } from './instance.ts';
-import { deadlineChange, forgetInstance, payloadChange, proposalChange, type StoredInstance } from './vote-records.ts';
+import {
+  deadlineChange,
+  forgetInstance,
+  forgetLogged,
+  loggedChange,
+  payloadChange,
+  proposalChange,
+  type StoredInstance,
+} from './vote-records.ts';
 import { newsOf } from './vote-views.ts';
 
 /**
@@ -25,7 +33,7 @@ const maxPayloadBytes = 64 * 1024 * 1024;
 
 /**
  * The votes without a certificate, each with its engine and payloads. Their number and size are limited. Changes are
- * durable with the turn that makes them.
+ * durable with the turn that makes them. The votes from the log fill no proposer's room, because the state limits them.
  */
 export class OpenVotes {
   readonly #context: VoteContext;
@@ -36,6 +44,7 @@ export class OpenVotes {
   readonly #emptyPayload: Digest;
   /** By proposer. */
   readonly #payloadBytes: number[];
+  readonly #logged = new Set<Instance>();
   /** Votes whose engine may have work. */
   readonly #dirty = new Set<Instance>();
 
@@ -55,9 +64,14 @@ export class OpenVotes {
     return this.#instances.size;
   }
 
+  /** The votes whose proposals came from the log. */
+  get logged(): ReadonlySet<Instance> {
+    return this.#logged;
+  }
+
   /** The part that this vote has of all open votes of its proposer, from 0 to 1. */
   partOf({ proposal }: Instance): number {
-    return weightOf(proposal) / (this.#byProposer[proposal.proposal.proposer] ?? 1);
+    return weightOf(proposal) / Math.max(1, this.#byProposer[proposal.proposal.proposer] ?? 1);
   }
 
   get(id: ProposalId): Instance | undefined {
@@ -78,15 +92,15 @@ export class OpenVotes {
     const room = new Room<string | undefined>(this.#maxPerProposer, maxPayloadBytes / this.#payloadBytes.length);
     for (const instance of this) {
       const { proposal, by } = instance;
-      if (proposal.proposal.proposer === this.#context.self) room.add(by, instance.payloadBytes, weightOf(proposal));
+      if (proposal.proposal.proposer === this.#context.self && !this.#logged.has(instance))
+        room.add(by, instance.payloadBytes, weightOf(proposal));
     }
     return room.fits(token, payloadBytes);
   }
 
   /** Starts a new vote. */
-  begin(signed: SignedProposal): Instance {
+  begin(signed: SignedProposal, timeoutMs = signed.proposal.timeoutMs): Instance {
     const { flush, onNews, clock } = this.#context;
-    const { timeoutMs } = signed.proposal;
     const instance = this.#add(signed, new Map(), undefined, timeoutMs);
     flush.save(proposalChange(signed), deadlineChange(signed.id, clock.unixMs() + timeoutMs));
     flush.afterSave(() => onNews(newsOf(signed)));
@@ -94,14 +108,35 @@ export class OpenVotes {
   }
 
   /** Resumes a vote after a restart. The time in which the node was down counts, and only the wall clock knows it. */
-  resume({ proposal, deadlineUnixMs, memory, payloads }: StoredInstance): Instance {
+  resume({ proposal, deadlineUnixMs, isLogged, memory, payloads }: StoredInstance): Instance {
     const { boot, clock, flush } = this.#context;
     const remembered = memory ?? emptyMemory(boot.number);
     const unixMs = clock.unixMs();
     // The wall clock may have been set back.
     const endMs = Math.min(deadlineUnixMs ?? Infinity, unixMs + proposal.proposal.timeoutMs);
     if (endMs !== deadlineUnixMs) flush.save(deadlineChange(proposal.id, endMs));
-    return this.#add(proposal, payloads, remembered, endMs - unixMs);
+    const instance = this.#add(proposal, payloads, remembered, endMs - unixMs);
+    if (isLogged === true) this.#addLogged(instance);
+    return instance;
+  }
+
+  /** Starts a vote whose proposal came from the log. */
+  beginLogged(signed: SignedProposal, leftMs: number): Instance {
+    const instance = this.begin(signed, leftMs);
+    this.#addLogged(instance);
+    this.#context.flush.save(loggedChange(signed.id));
+    return instance;
+  }
+
+  #addLogged(instance: Instance): void {
+    this.#logged.add(instance);
+    this.#freeRoom(instance);
+  }
+
+  #freeRoom({ proposal: signed, payloadBytes }: Instance): void {
+    const { proposer } = signed.proposal;
+    this.#byProposer[proposer] = (this.#byProposer[proposer] ?? 0) - weightOf(signed);
+    this.#count(proposer, -payloadBytes);
   }
 
   /** Stores a payload that votes here lack. Returns these votes; none if no vote lacks it or there is no room. */
@@ -110,8 +145,9 @@ export class OpenVotes {
     const lacking = [...(this.#byPayload.get(name) ?? [])].filter(({ payloads }) => !payloads.has(name));
     return lacking.filter((instance) => {
       const { proposer } = instance.proposal.proposal;
-      if (!this.#hasRoomForPayload(proposer, payload.length)) return false;
-      this.#count(proposer, payload.length);
+      const bytes = this.#logged.has(instance) ? 0 : payload.length;
+      if (!this.#hasRoomForPayload(proposer, bytes)) return false;
+      this.#count(proposer, bytes);
       instance.payloads.set(name, payload);
       this.#context.flush.save(payloadChange(instance.proposal.id, name, payload));
       return true;
@@ -128,8 +164,8 @@ export class OpenVotes {
     const { id, proposal } = instance.proposal;
     if (!this.#instances.delete(id)) return;
     this.#dirty.delete(instance);
-    this.#byProposer[proposal.proposer] = (this.#byProposer[proposal.proposer] ?? 0) - weightOf(instance.proposal);
-    this.#count(proposal.proposer, -instance.payloadBytes);
+    if (this.#logged.delete(instance)) this.#context.flush.save(forgetLogged(id));
+    else this.#freeRoom(instance);
     for (const { payloadDigest } of proposal.items) {
       const votes = this.#byPayload.get(payloadDigest);
       votes?.delete(instance);

@@ -1,5 +1,5 @@
 import { isSuccession, nextConfiguration, sameMembersAfter, successionAction } from '../byzantine/certificates/epoch-chain.ts';
-import { approval, type GuardedAction, payloadDigest } from '../byzantine/certificates/guard.ts';
+import { approval, type GuardedAction, guardedKinds, payloadDigest } from '../byzantine/certificates/guard.ts';
 import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import { type Proposal, type ProposalId, proposalLimits } from '../byzantine/proposal.ts';
@@ -322,11 +322,6 @@ const timeIsUp = 'the time to vote is up at this node, so no ballot was cast; if
 /** The interval between checks of open votes on the members. */
 const lookAgainMs = 1000;
 
-/**
- * The kinds whose certificates the log carries out. A policy has to name them: if `*` included them, a single request
- * could change the members, release secrets and end tasks.
- */
-const guardedKinds: ReadonlySet<string> = new Set(['deployment-approve', 'secret-unlock', 'force', 'task-approve', 'evict', 'membership']);
-
+/** If `*` included the guarded kinds, a single request could change the members, release secrets and end tasks. */
 const isApprovedBy = (policy: readonly string[], kind: string): boolean =>
   policy.includes(kind) || (policy.includes('*') && !guardedKinds.has(kind));

@@ -3,7 +3,7 @@ import type { Hashes } from '../byzantine/crypto.ts';
 import { proposalId } from '../byzantine/encoding/encoding.ts';
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import type { Proposal, SignedProposal } from '../byzantine/proposal.ts';
-import { byzantineQuorum, faultTolerance } from '../byzantine/quorum.ts';
+import { faultTolerance, supportAmong } from '../byzantine/quorum.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import { Pauses } from '../core/pauses.ts';
 import type { VoteChange, VoteRecord } from '../storage/store.ts';
@@ -224,13 +224,4 @@ export function renewed(proposal: Proposal, before: EpochConfiguration, after: E
   const proposer = after.members.findIndex((member) => member.nodeId === nodeId);
   if (isSuccession(proposal.kind) || proposer < 0 || faultTolerance(n) === 0) return undefined;
   return { ...proposal, epoch: after.epoch, proposer, minSupport: supportAmong(n, was, proposal.minSupport) };
-}
-
-/**
- * If the vote needed a quorum or all members, it still does. Otherwise the number stays the same, within the limits.
- */
-function supportAmong(n: number, was: number, minSupport: number): number {
-  const quorum = byzantineQuorum(n);
-  if (minSupport === byzantineQuorum(was)) return quorum;
-  return minSupport === was ? n : Math.min(n, Math.max(quorum, minSupport));
 }

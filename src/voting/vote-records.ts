@@ -21,12 +21,13 @@ import { Journal } from './journal.ts';
  *   `b`                 boot: the counts of starts and keys, whether the node may vote, and forgotten proposals
  *   `p` proposal        an open proposal
  *   `t` proposal        the end of this node's time to vote: u64 milliseconds since 1970
+ *   `l` proposal        empty; marks a proposal from the log
  *   `m` proposal        this node's newest statement
  *   `v` proposal        this node's ballot
  *   `x` proposal        this node's expiry
  *   `w` proposal value  a witness for one of this node's statements
  *   `d` proposal digest a payload
- *   `c` proposal        a certificate; it replaces the seven records above
+ *   `c` proposal        a certificate; it replaces the eight records above
  *   `a` proposal        empty; marks a certificate of a vote by policy
  *   `e` number          evidence; the number is four bytes, big endian, from 0
  *   `r` proposal        a vote that its epoch left undecided: u32 epoch, 0 or (1, digest of the next proposal)
@@ -38,6 +39,7 @@ const letters = {
   boot: 'b',
   proposal: 'p',
   deadline: 't',
+  logged: 'l',
   memory: 'm',
   ballot: 'v',
   expiry: 'x',
@@ -57,7 +59,7 @@ const key = (kind: Kind, ...digests: readonly Digest[]): Uint8Array =>
   concatBytes([encoder.encode(letters[kind]), ...digests.map(digestBytes)]);
 
 const shortLived = new Set(
-  [letters.proposal, letters.deadline, letters.memory, letters.ballot, letters.expiry, letters.witness].map((letter) =>
+  [letters.proposal, letters.deadline, letters.logged, letters.memory, letters.ballot, letters.expiry, letters.witness].map((letter) =>
     letter.charCodeAt(0),
   ),
 );
@@ -103,6 +105,10 @@ export const deadlineChange = (id: ProposalId, unixMs: number): VoteChange => ({
   key: key('deadline', id),
   value: encode(unixMs, writeTime),
 });
+
+export const loggedChange = (id: ProposalId): VoteChange => ({ key: key('logged', id), value: emptyBytes });
+
+export const forgetLogged = (id: ProposalId): VoteChange => ({ key: key('logged', id), value: undefined });
 
 const writeTime = (writer: ByteWriter, unixMs: number): void => void writer.u64(unixMs);
 
@@ -218,6 +224,8 @@ export interface StoredInstance {
   readonly proposal: SignedProposal;
   /** Undefined if a release before 1.4.0 has stored the vote. */
   readonly deadlineUnixMs?: number | undefined;
+  /** True if its proposal came from the log. */
+  readonly isLogged?: boolean;
   readonly memory: Memory | undefined;
   readonly payloads: ReadonlyMap<Digest, Uint8Array>;
 }
@@ -241,7 +249,7 @@ export interface StoredVotes {
  */
 export interface HeldVotes extends StoredVotes {
   readonly renewals: Renewals;
-  /** Votes that were still open when their epoch ended. */
+  /** Votes that were still open when their epoch ended, except those that the log renews. */
   readonly ended: readonly Pick<StoredInstance, 'proposal' | 'payloads'>[];
   /** The proposals that this node has to open again. */
   readonly again: readonly RenewedVote[];
@@ -258,10 +266,12 @@ export interface RenewedVote {
 /** Prepares the state for an epoch. Open votes of another epoch are void until they are renewed. */
 export function forEpoch(held: HeldVotes, epoch: number): HeldVotes {
   if (held.boot === undefined || held.boot.epoch === epoch) return held;
-  const forgotten = held.instances.flatMap(({ proposal: { id }, memory, payloads }) =>
-    forgetInstance(id, savedOf(memory), payloads.keys()),
-  );
-  return { ...held, instances: [], ended: [...held.ended, ...held.instances], changes: [...held.changes, ...forgotten] };
+  const forgotten = held.instances.flatMap(({ proposal: { id }, isLogged, memory, payloads }) => [
+    ...forgetInstance(id, savedOf(memory), payloads.keys()),
+    ...(isLogged === true ? [forgetLogged(id)] : []),
+  ]);
+  const ended = held.instances.filter(({ isLogged }) => isLogged !== true);
+  return { ...held, instances: [], ended: [...held.ended, ...ended], changes: [...held.changes, ...forgotten] };
 }
 
 /**
@@ -292,12 +302,14 @@ function readVotes(hashes: Hashes, records: readonly VoteRecord[]): StoredVotes 
   const of = (kind: Kind, proposal = ''): [name: string, value: Uint8Array][] => [...(groups.get(key(kind).toHex() + proposal) ?? [])];
   const [boot] = of('boot');
   const [memories, ballots, expiries] = [new Map(of('memory')), new Map(of('ballot')), new Map(of('expiry'))];
+  const logged = new Map(of('logged'));
   const deadlines = new Map(of('deadline').map(([name, value]) => [name, found(decodeStrictly(value, readTime, writeTime))]));
   return {
     boot: boot && readBoot(boot[1]),
     instances: of('proposal').map(([name, value]) => ({
       proposal: found(decodeSignedProposal(hashes, value)),
       deadlineUnixMs: deadlines.get(name),
+      ...(logged.has(name) && { isLogged: true }),
       memory: readMemory(
         [memories.get(name), ballots.get(name), expiries.get(name)],
         of('witness', name).map(([, record]) => record),
@@ -363,6 +375,10 @@ export class Renewals {
 
   constructor(stored: readonly Renewal[]) {
     for (const renewal of stored.toSorted((a, b) => a.epoch - b.epoch)) this.add(renewal);
+  }
+
+  has(id: ProposalId): boolean {
+    return this.#renewals.has(id);
   }
 
   /** Adds a vote. Returns the vote that was deleted to make room, if any. */

@@ -59,6 +59,9 @@ export interface VoteView {
   /** Time that this node still has for its ballot. Undefined if it casts none, or the vote has ended. */
   readonly leftMs?: number | undefined;
   readonly notAfterMs: number;
+  /** Set while a handler waits for the vote. */
+  readonly task?: string | undefined;
+  readonly step?: string | undefined;
   /** The option that won, `split` or `expired`; undefined while the vote is open. */
   readonly outcome: string | undefined;
   readonly n: number;
@@ -158,6 +161,7 @@ export function openView(instance: Instance, configuration: EpochConfiguration, 
   const about = items[item];
   return {
     ...asked(instance.proposal, configuration, item),
+    ...instance.asker,
     state: 'open',
     leftMs: instance.engine && Math.ceil(instance.engine.leftMs(nowMs)),
     payload: about && instance.payloads.get(about.payloadDigest),

@@ -5,9 +5,9 @@ import type { Accusation } from '../byzantine/evidence.ts';
 import type { GuardedAction } from '../byzantine/certificates/guard.ts';
 import { memberNotary, rememberSignatures } from '../byzantine/certificates/member-notary.ts';
 import { expired, split } from '../byzantine/ballots/witness.ts';
-import type { ProposalId } from '../byzantine/proposal.ts';
+import type { Proposal, ProposalId, SignedProposal } from '../byzantine/proposal.ts';
 import { assert } from '../core/assert.ts';
-import { type Answer, failure } from '../core/errors.ts';
+import { type Answer, type Failure, failure } from '../core/errors.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import { prices } from '../intake/budgets.ts';
 import { Inbox } from '../intake/inbox.ts';
@@ -18,6 +18,7 @@ import type { VoteContext, VotePorts, VotesOptions } from './context.ts';
 import { EarlyRecords } from './early-records.ts';
 import { Engines } from './engines.ts';
 import { EvidenceBook } from './evidence-book.ts';
+import { FromLog } from './from-log.ts';
 import { Flush, Pace } from './turn.ts';
 import { Intake } from './intake.ts';
 import { NewVotes, Repeats } from './new-votes.ts';
@@ -85,6 +86,7 @@ export class Voting {
   readonly #intake: Intake;
   readonly #newVotes: NewVotes;
   readonly #bundler: Bundler;
+  readonly #fromLog: FromLog;
   readonly #renewals: Renewals;
   readonly #repeats: Repeats;
   readonly #inbox: Inbox<NodeId>;
@@ -150,6 +152,7 @@ export class Voting {
     const defer = (job: () => void, ms: number): void => ports.defer(() => this.#guard(() => this.#inTurn(job)), ms);
     this.#bundler = new Bundler({ opinions, newVotes, certificates: this.#certificates, defer });
     this.#renewals = held.renewals;
+    this.#fromLog = new FromLog({ ...parts, intake: this.#intake, renewals: held.renewals });
     for (const instance of held.instances) this.#resume(instance);
     for (const vote of held.again) this.#newVotes.renew(vote);
     if (!boot.mayVote) logger.warn({}, 'this node lost its vote records; it can vote again in the next epoch');
@@ -221,8 +224,9 @@ export class Voting {
   end(): HeldVotes {
     this.#hasEnded = true;
     this.#bundler.end(failure('unavailable', 'the members have changed; try again'));
-    const ended = [...this.#open];
-    for (const instance of ended) this.#open.end(instance);
+    const all = [...this.#open];
+    const ended = all.filter((instance) => !this.#open.logged.has(instance));
+    for (const instance of all) this.#open.end(instance);
     // Waiting callers check again in the next epoch.
     for (const watcher of this.#certificates.takeWatchers()) this.#ports.defer(watcher, 0);
     const { changes, afterSave } = this.#flush.take();
@@ -250,6 +254,36 @@ export class Voting {
     if (request.mayBundle === true && key === undefined) this.#bundler.add(request, done);
     else this.#newVotes.open(request, key, done);
     this.#deferTurn();
+  }
+
+  /** True if `open` has opened a vote with this key. */
+  hasKey(key: string): boolean {
+    return this.#repeats.has(key);
+  }
+
+  /** The reason for which `open` would reject the request. */
+  refusalOf(request: VoteRequest): Failure | undefined {
+    return this.#newVotes.refusal([request]);
+  }
+
+  /** See `NewVotes.sign`. */
+  sign(request: VoteRequest, before?: Proposal): SignedProposal | Failure {
+    return this.#newVotes.sign(request, before);
+  }
+
+  /** Runs a job with the votes of the log. The next turn saves and sends its results. */
+  fromLog(job: (votes: FromLog) => void): void {
+    this.#guard(() => this.#inTurn(() => job(this.#fromLog)));
+  }
+
+  /** True while a vote from the log is open here. */
+  get hasLogged(): boolean {
+    return this.#open.logged.size > 0;
+  }
+
+  /** The certificate of exactly this proposal, as it was sent. */
+  certificateOf(id: ProposalId): Uint8Array | undefined {
+    return this.#certificates.bytesOf(id);
   }
 
   /** Casts this node's ballot. Answers once it is durable; repeating the same choice succeeds. */
@@ -325,10 +359,15 @@ export class Voting {
    */
   #named(id: string): VoteName | undefined {
     const name = parseVoteName(id);
-    if (name === undefined) return undefined;
+    // The log may name any id as the former one of its vote.
+    if (name === undefined || this.#isOfThisEpoch(name.proposal)) return name;
     const known = this.#renewals.chain(name.proposal).findLast((each) => this.#certificates.has(each) || this.#open.has(each));
     const latest = known ?? this.#renewals.latest(name.proposal);
     return latest === 'void' ? name : { ...name, proposal: latest };
+  }
+
+  #isOfThisEpoch(id: ProposalId): boolean {
+    return this.#open.has(id) || (this.#renewals.has(id) && this.#certificates.get(id)?.attestation.epoch === this.configuration.epoch);
   }
 
   /** True if the vote's epoch ended before the decision and the vote could not continue in the next. */

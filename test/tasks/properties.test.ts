@@ -14,6 +14,7 @@ import { capacityOf } from '../../src/registry/agent.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { isTerminal, type Task, type TaskState } from '../../src/tasks/task.ts';
 import { registration, startTs, submission, tokenCreation, revival } from '../support/state/log.ts';
+import { openingOf, proposalNumber } from '../support/state/logged-votes.ts';
 
 // Small limits, so that random logs reach all of them.
 const limits: Partial<StateLimits> = {
@@ -146,6 +147,9 @@ const ops: readonly Step['op'][] = [
   'ReturnTicket',
   'ExpireTickets',
   'BreakLock',
+  'OpenVote',
+  'ProposeVote',
+  'DropVote',
   'PutHandleKey',
   'ReportCopy',
   'BeginRequest',
@@ -432,6 +436,12 @@ function commandOf(step: Step, state: ClusterState): Command {
     }
     case 'ReturnTicket':
       return { op: step.op, lock: 'gpu', ticket: `${step.task}`.repeat(16) };
+    case 'OpenVote':
+      return { ...openingOf(`key ${step.task}`, step.small), approves: step.small === 0 ? taskId(`t${step.task}`) : undefined };
+    case 'ProposeVote':
+      return { op: step.op, key: `key ${step.task}`, proposal: proposalNumber(step.small) };
+    case 'DropVote':
+      return { op: step.op, key: `key ${step.task}` };
     case 'BreakLock':
       return { op: step.op, lock: 'gpu', upToFence: state.locks.get('gpu')?.tickets[step.small]?.fence ?? 0 };
     case 'ExpireTickets':

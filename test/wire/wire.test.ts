@@ -25,6 +25,7 @@ import { pack } from '../../src/wire/pack.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/wire/snapshot.ts';
 import { submission } from '../support/state/log.ts';
 import { frames, head, messages } from '../support/wire/sample-frames.ts';
+import { openingOf, proposalNumber } from '../support/state/logged-votes.ts';
 
 const task = taskId('t1');
 const agent = agentId('a1');
@@ -54,6 +55,9 @@ const commands: readonly Command[] = [
   { op: 'ExpireTickets', expired: [{ number: 7 }] },
   { op: 'TakeTicket', lock: 'gpu', ticket: 't', slots: 1, ttlMs: 1000, queues: false, owner: '', value: '', holdMs: 5 },
   { op: 'BreakLock', lock: 'gpu', upToFence: 65_536 },
+  openingOf('key', 1),
+  { op: 'ProposeVote', key: 'key', proposal: proposalNumber(2) },
+  { op: 'DropVote', key: 'key' },
   { op: 'PutKey', key: 'k', value: 'v', ifVersion: undefined, ifHeld: { name: 'gpu', fence: 65_536 } },
   { op: 'BeginRequest', hash: 2 ** 53 - 1 },
   { op: 'ReportCopy', kind: 'drill', index: 7, stateHash: 'a'.repeat(64), tookMs: 900, ageMs: 60_000 },

@@ -65,6 +65,7 @@ export function Decisions() {
                     <div class="name">
                       <a href={linkTo('decisions', vote.id)}>{vote.subject}</a>
                       <span class="quiet">
+                        {vote.task !== undefined && <bdi>{`Task ${vote.task} asks: ${vote.step} · `}</bdi>}
                         {vote.kind}
                         <Proof isVote />
                       </span>
@@ -126,6 +127,8 @@ export function VotePage({ id }: { readonly id: string }) {
             <Card title="Details">
               <Facts
                 facts={{
+                  Question: vote.step,
+                  'Asked by': vote.task && <a href={linkTo('tasks', vote.task)}>{vote.task}</a>,
                   Kind: vote.kind,
                   Means: meaningOf(vote, nameOf),
                   'Opened at': nameOf(vote.proposer),

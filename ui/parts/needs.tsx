@@ -131,9 +131,10 @@ function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: 
   );
 }
 
-export function VoteNeed({ vote: { id, subject, kind, ballots, n } }: { readonly vote: Vote }) {
+export function VoteNeed({ vote: { id, subject, kind, ballots, n, task, step } }: { readonly vote: Vote }) {
   const about = (
     <>
+      {task !== undefined && <bdi>{`Task ${task} asks: ${step} · `}</bdi>}
       {kind} · {ballots.length} of {n} ballots are cast
       <Proof isVote />
     </>

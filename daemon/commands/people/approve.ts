@@ -9,7 +9,6 @@ import { example } from '../../cli/example.ts';
 import { byFlag, personOf } from '../../cli/person.ts';
 import type { Session } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
-import { quoted } from '../../cli/suggestions.ts';
 import { stateText } from '../task/task.ts';
 import { needingVotes } from '../vote/fourth-voter.ts';
 import { whereToCast } from '../vote/own-ballot.ts';
@@ -62,16 +61,18 @@ export function addApproveCommand(program: Command, context: Context): void {
     );
 }
 
-/** Holds the vote and has its decision carried out. @throws CliError unless the members approve. */
+/**
+ * Opens the vote, or joins the open one, and waits for its effect. The cluster carries out an approval by itself, so
+ * the last request is usually a repeat, whose answer tells that the task may start.
+ *
+ * @throws CliError unless the members approve.
+ */
 async function approveByVote(id: string, payload: string, timeoutMs: number, session: Session): Promise<unknown> {
   const { http, printer } = session;
   const asked = { subject: `task:${id}`, kind: 'task-approve', payload };
   const opened = await needingVotes(session, http.request('POST', '/v1/votes', { body: { ...asked, timeoutMs } }));
   const vote = voteSchema.parse(opened);
-  if (vote.state === 'open') {
-    printer.note(`The vote is open. ${whereToCast(session, castCommand(vote.id, 'approve', asked))}`);
-    printer.note(`If you stop waiting: quorate vote cert ${vote.id} FILE, then quorate vote enact FILE --payload ${quoted(payload)}`);
-  }
+  if (vote.state === 'open') printer.note(`The vote is open. ${whereToCast(session, castCommand(vote.id, 'approve', asked))}`);
   const ended = await decided(opened, session);
   judge(ended, 'approve');
   const body = { certificate: voteSchema.parse(ended).certificate, subject: `task:${id}`, payload };

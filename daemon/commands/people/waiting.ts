@@ -12,7 +12,7 @@ import { itemsIn, visible } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { voteIdSchema } from '../../cli/suggestions.ts';
 import { isOwnCluster } from '../../machine/own-context.ts';
-import { castCommand } from '../vote/vote-text.ts';
+import { askerText, castCommand } from '../vote/vote-text.ts';
 
 const itemSchema = closedGateSchema.extend(pickFields(itemOf(waitingAnswer), 'queue', 'batch', 'agent', 'task', 'title', 'prompt').shape);
 const waitingSchema = pickFields(waitingAnswer, 'items', 'isCut').extend({ items: z.array(itemSchema) });
@@ -24,12 +24,18 @@ function itemText(item: z.infer<typeof itemSchema>): string {
   return [visible(heading), ...(prompt === undefined ? [] : [`prompt: ${visible(prompt)}`]), ...gateLines([item])].join('\n  ');
 }
 
-const voteSchema = pickFields(voteAnswer, 'id', 'state', 'kind', 'subject', 'leftMs').extend({ id: voteIdSchema });
+const voteSchema = pickFields(voteAnswer, 'id', 'state', 'kind', 'subject', 'leftMs', 'task', 'step').extend({ id: voteIdSchema });
 const votesSchema = pageWith(voteSchema);
 type Vote = z.infer<typeof voteSchema>;
 
-const voteText = ({ id, kind, subject }: Vote, { cluster, context }: Session): string =>
-  `vote on ${visible(subject)} (${visible(kind)})\n  Next: ${castCommand(id, 'CHOICE', { kind, subject })}${isOwnCluster(cluster, context.env) ? '' : ' --data-dir DIR'}`;
+function voteText(vote: Vote, { cluster, context }: Session): string {
+  const { id, kind, subject, task } = vote;
+  return [
+    `vote on ${visible(subject)} (${visible(kind)})`,
+    ...(task === undefined ? [] : [`asked ${visible(askerText(vote))}`]),
+    `Next: ${castCommand(id, 'CHOICE', { kind, subject })}${isOwnCluster(cluster, context.env) ? '' : ' --data-dir DIR'}`,
+  ].join('\n  ');
+}
 
 /** The open votes on the first page, where they come first. A learner that reaches no voter still lists all else. */
 async function openVotes({ http, printer, settings: { consistency } }: Session): Promise<readonly Vote[]> {

@@ -24,6 +24,8 @@ export const voteSchema = pickFields(
   'timeoutMs',
   'leftMs',
   'notAfterMs',
+  'task',
+  'step',
   'ballots',
   'certificate',
 ).extend({ id: voteIdSchema, certificate: z.unknown().optional(), state: voteAnswer.shape.state });
@@ -62,6 +64,7 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
   const lines: readonly (readonly [string, string])[] = [
     ['vote', vote.id],
     ['about', `${vote.subject} (${vote.kind})`],
+    ...(vote.task === undefined ? [] : [['asked', askerText(vote)] as const]),
     ...(meaning === undefined ? [] : [['means', meaning] as const]),
     ['payload', isLong ? `all that stands above; ${Buffer.byteLength(payload)} bytes` : payload],
     ['options', vote.options.join(', ')],
@@ -74,6 +77,9 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
   const above = isLong ? [...payload.split('\n').map((line) => `| ${visible(line, '\t')}`), ''] : [];
   return [...above, ...lines.map(([name, text]) => `${name.padEnd(8)}${plainly(text)}`)].join('\n');
 }
+
+/** Names the handler that waits for a vote. */
+export const askerText = ({ task, step }: Pick<VoteAnswer, 'task' | 'step'>): string => `by task ${task}: ${step}`;
 
 function openText({ timeoutMs, leftMs }: VoteAnswer): string {
   if (leftMs === 0) return 'open; the time to vote is up, and the members have yet to agree on the outcome';

@@ -43,6 +43,7 @@ export function contentsOf(state: ClusterState): unknown {
     handles: state.handles,
     epochs: { all: epochs.all(), lost: epochs.lost },
     decisions: { all: decisions.all(), forgotten: decisions.forgotten() },
+    votes: { open: state.votes.open, ended: state.votes.ended },
     nextDueTs: state.nextDueTs(),
   };
   return plain(parts);

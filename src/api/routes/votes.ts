@@ -124,6 +124,8 @@ const ballotRoute = (node: NodeService): Route =>
     body: ballotBody,
     answers: { 200: voteAnswer },
     handle: async ({ params: { id }, body: { choice }, read, signal }) => {
+      // The log may bring the vote to this node a moment after its opener has the id.
+      if (votesOf(node).view(id) === undefined) await node.waitForVote(id, seekMs, signal);
       await refuseMisled(node, votesOf(node).view(id), choice, read);
       const votes = votesOf(node);
       await node.castBallot(id, choice, { signal });

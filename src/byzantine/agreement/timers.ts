@@ -26,6 +26,11 @@ export class ViewTimers {
     return Math.min(this.#deadlineMs, this.#viewEndsMs);
   }
 
+  /** Moves the deadline for ballots to this time, unless it has passed. */
+  endBallots(nowMs: number): void {
+    if (this.#deadlineMs !== Number.POSITIVE_INFINITY) this.#deadlineMs = Math.min(this.#deadlineMs, nowMs);
+  }
+
   /** The timers that have expired; each is reported once. */
   due(nowMs: number): { readonly deadline: boolean; readonly view: boolean } {
     const due = { deadline: nowMs >= this.#deadlineMs, view: nowMs >= this.#viewEndsMs };

@@ -8,6 +8,16 @@ import { expired, split } from '../ballots/witness.ts';
 /** The option that permits a guarded action. Any other outcome permits nothing. */
 export const approval = 'approve';
 
+/** The kinds whose certificates the log carries out. */
+export const guardedKinds: ReadonlySet<string> = new Set([
+  'deployment-approve',
+  'secret-unlock',
+  'force',
+  'task-approve',
+  'evict',
+  'membership',
+]);
+
 /** An action that requires a certificate. */
 export interface GuardedAction {
   readonly kind: string;
@@ -15,6 +25,9 @@ export interface GuardedAction {
   /** The text that was voted on. The certificate has the SHA-256 of its UTF-8 bytes. */
   readonly payload: string;
 }
+
+/** Stands for no action: its entry brings a certificate with any outcome into the log. No vote has an empty kind. */
+export const endOfVote: GuardedAction = { kind: '', subject: '', payload: '' };
 
 /** The reason why a certificate does not permit an action. */
 export type GuardFlaw =
@@ -39,7 +52,8 @@ export function checkGuard(bytes: Uint8Array, action: GuardedAction, trust: Trus
   const certificate = decodeCertificate(trust.hashes, bytes);
   if (certificate === undefined) return { ok: false, flaw: { code: 'malformed' } };
   // The comparison with the action is cheaper than checking a quorum's signatures.
-  const flaw = flawOfAction(certificate, action, trust.hashes) ?? checkCertificate(certificate, trust)[0];
+  const mismatch = action.kind === endOfVote.kind ? undefined : flawOfAction(certificate, action, trust.hashes);
+  const flaw = mismatch ?? checkCertificate(certificate, trust)[0];
   return flaw === undefined ? { ok: true, certificate } : { ok: false, flaw };
 }
 

@@ -3,10 +3,10 @@ import { isTemporaryCode } from '../../core/retry.ts';
 import { maySucceedSingly } from '../../state/joining.ts';
 import type { CertificateDocument } from '../../verify/document.ts';
 import { reasonIn } from '../answers.ts';
-import { inPath } from '../arguments.ts';
+import { headerKey, inPath } from '../arguments.ts';
 import { limit } from '../timers.ts';
 import { patientReadMs, type Requester } from './requester.ts';
-import type { EndedVote, VoteTerms } from './vote-types.ts';
+import type { DecideOptions, EndedVote, VoteTerms } from './vote-types.ts';
 
 /** How long a request waits for its certificates. A vote that takes longer holds up the others only for this time. */
 const firstWaitMs = 2000;
@@ -17,6 +17,7 @@ const requestLimits = { votes: 1000, length: 128 * 1024 };
 
 interface Call {
   readonly vote: VoteTerms;
+  readonly idempotencyKey?: string;
   readonly signal: AbortSignal | undefined;
   readonly resolve: (ended: EndedVote) => void;
   readonly reject: (error: unknown) => void;
@@ -35,7 +36,7 @@ const bodyOf = ({ vote }: Call): object => ({ ...vote, wait: firstWaitMs });
 
 /**
  * Joins the votes of one turn and one kind into a request, and gets each certificate once. Only the node decides which
- * votes share a proposal. A request has no idempotency key, because nodes bundle no vote that has one.
+ * votes share a proposal. A vote with an idempotency key has a request of its own, because nodes never bundle it.
  */
 export class VoteRequests {
   readonly #via: Requester;
@@ -48,11 +49,12 @@ export class VoteRequests {
   }
 
   /** Opens the vote, and resolves when it has a certificate. */
-  untilEnd(vote: VoteTerms, signal: AbortSignal | undefined): Promise<EndedVote> {
+  untilEnd(vote: VoteTerms, { idempotencyKey, signal }: Pick<DecideOptions, 'idempotencyKey' | 'signal'>): Promise<EndedVote> {
     let unlisten: (() => void) | undefined;
     return new Promise<EndedVote>((resolve, reject) => {
       unlisten = limit(this.#via.surroundings, { signal, timeoutMs: Infinity }, (why) => reject(new QuorateError(why)));
-      this.#gather({ vote, signal, resolve, reject });
+      if (idempotencyKey === undefined) this.#gather({ vote, signal, resolve, reject });
+      else void this.#send([{ vote, idempotencyKey: headerKey(idempotencyKey), signal, resolve, reject }]);
     }).finally(unlisten);
   }
 
@@ -78,7 +80,8 @@ export class VoteRequests {
     const [first] = calls;
     try {
       if (calls.length > 1) this.#onOpened(calls, await this.#post(calls.map(bodyOf)));
-      else if (first !== undefined) this.#onOpened(calls, { items: [await this.#post(bodyOf(first))], certificates: [] });
+      else if (first !== undefined)
+        this.#onOpened(calls, { items: [await this.#post(bodyOf(first), first.idempotencyKey)], certificates: [] });
     } catch (error) {
       const half = calls.length >> 1;
       if (half > 0 && error instanceof QuorateError && maySucceedSingly(error.failure))
@@ -87,9 +90,14 @@ export class VoteRequests {
     }
   }
 
-  async #post<Answer>(body: object): Promise<Answer> {
+  async #post<Answer>(body: object, idempotencyKey?: string): Promise<Answer> {
     this.#unanswered++;
-    const answer = this.#via.cells.http.request('POST', '/v1/votes', { body, patienceMs: firstWaitMs });
+    const answer = this.#via.cells.http.request('POST', '/v1/votes', {
+      body,
+      idempotencyKey,
+      isRepeatable: idempotencyKey !== undefined,
+      patienceMs: firstWaitMs,
+    });
     return (await answer.finally(() => this.#unanswered--)) as Answer;
   }
 

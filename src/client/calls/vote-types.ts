@@ -25,18 +25,10 @@ export interface DecideOptions {
   readonly genesis: string;
   /** The text of a current chain of epochs. It is needed once the voters have changed. */
   readonly chain?: string | undefined;
+  /** Calls with the same key get the same vote, at any node and after any crash. Such a vote is never bundled. */
+  readonly idempotencyKey?: string | undefined;
   /** Ends the wait. A vote that was opened goes on. */
   readonly signal?: AbortSignal | undefined;
-}
-
-/** The end of a vote, as its verified certificate has it. */
-export interface VoteDecision {
-  readonly id: string;
-  readonly state: 'decided' | 'no_consensus';
-  /** The option that won. Without consensus, it is `split` or `expired`. */
-  readonly outcome: string;
-  /** The votes of a bundle share this object. */
-  readonly certificate: CertificateDocument;
 }
 
 /** A submission with its defaults, and with its payload as text. */

@@ -1,8 +1,9 @@
 import { BoundedMap } from '../../core/bounded-map.ts';
 import { failure, messageOf, QuorateError } from '../../core/errors.ts';
+import { decisionIn, type VoteDecision } from '../../verify/document.ts';
 import { type CertificateDocument, certificateVerifier, type Verdict } from '../../verify/index.ts';
 import { sha256Of } from '../arguments.ts';
-import type { EndedVote, VoteDecision, VoteTerms } from './vote-types.ts';
+import type { EndedVote, VoteTerms } from './vote-types.ts';
 
 /** The requests that share a bundle are answered together, so a few certificates are enough. */
 const maxRemembered = 16;
@@ -33,8 +34,7 @@ export class VoteVerifier {
     const item = certificate.items[ended.item];
     if (item?.subject !== vote.subject || item.payloadDigest !== sha256Of(vote.payload) || !hasTerms(certificate, vote))
       throw badCertificate(vote, 'it is about another vote');
-    const id = certificate.items.length === 1 ? certificate.id : `${certificate.id}.${ended.item}`;
-    return { id, state: item.result, outcome: item.result === 'decided' ? item.option : item.reason, certificate };
+    return decisionIn(certificate, ended.item);
   }
 
   #verdictOn(given: CertificateDocument): Verdict {

@@ -1,10 +1,11 @@
 import { proposalLimits } from '../../byzantine/proposal.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import type { VoteDecision } from '../../verify/document.ts';
 import { checkFields, jsonOf } from '../arguments.ts';
 import type { WriteOptions } from '../types.ts';
 import type { Requester } from './requester.ts';
 import { VoteRequests } from './vote-requests.ts';
-import type { DecideOptions, VoteDecision, VoteSubmission, VoteTerms } from './vote-types.ts';
+import type { DecideOptions, VoteSubmission, VoteTerms } from './vote-types.ts';
 import type { VoteVerifier } from './vote-verifier.ts';
 
 interface NewVote {
@@ -41,10 +42,10 @@ export function voteCalls(via: Requester): VoteCalls {
 
   return {
     async decide(given, options) {
-      checkFields('options of decide', options, ['genesis', 'chain', 'signal']);
+      checkFields('options of decide', options, ['genesis', 'chain', 'idempotencyKey', 'signal']);
       const vote = termsOf(given);
       const verifier = await verifierFor(options);
-      return verifier.decisionOn(vote, await requests.untilEnd(vote, options.signal));
+      return verifier.decisionOn(vote, await requests.untilEnd(vote, options));
     },
     open: (vote, options) => via.send('POST', '/v1/votes', vote, options),
     checkRights: (options) => via.send('POST', '/v1/votes', [], options),

@@ -39,6 +39,8 @@ export const voteAnswer = named(
     payload: text.optional().describe('while it is open, once it has arrived at this node; nodes keep none afterwards'),
     timeoutMs: ms,
     leftMs: ms.optional().describe('while it is open: the time that this node still has for its ballot'),
+    task: text.optional().describe('while it is open: the task whose handler waits for it'),
+    step: text.optional().describe('the name of that wait'),
     renews: text.optional().describe('the id that it had in an earlier epoch'),
     ballots: z.array(z.object({ node: text, choice: text.nullable() })),
     certificate: certificate.optional(),

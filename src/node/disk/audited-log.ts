@@ -11,6 +11,7 @@ import { Flaw } from '../../state/field.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { newestVersion } from '../../state/versions.ts';
 import { decodeEntry } from '../../wire/commands.ts';
+import { endOfVote } from '../../byzantine/certificates/guard.ts';
 import { decodeGuarded } from '../../wire/guarded.ts';
 
 /** Checks a log outside its cluster. The key is no member's: it signs nothing. */
@@ -58,7 +59,7 @@ const subjects = [
 export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
   if (kind === 'guarded') {
     const { ts, subject, kind: what } = decodeGuarded(data) ?? { ts: undefined, subject: '', kind: 'malformed' };
-    return [{ index, at: timeOf(ts), by: 'the members', what, about: { subject } }];
+    return [{ index, at: timeOf(ts), by: 'the members', what: what === endOfVote.kind ? 'EndVote' : what, about: { subject } }];
   }
   const changes = (kind === 'configuration' && decodeConfigurationChange(data)?.changes) || [];
   if (changes.length > 0) return changes.map((change) => ({ index, at: undefined, by: 'leader', what: kind, about: { ...change } }));

@@ -12,9 +12,10 @@ import {
 } from '../../byzantine/certificates/epoch-chain.ts';
 import { encodeConfiguration, decodeConfiguration } from '../../byzantine/encoding/encoding.ts';
 import type { EpochConfiguration } from '../../byzantine/epoch.ts';
-import type { Trust } from '../../byzantine/certificates/certificate.ts';
-import { checkGuard, type GuardedAction, guardFlawText, payloadDigest } from '../../byzantine/certificates/guard.ts';
+import type { Certificate, Trust } from '../../byzantine/certificates/certificate.ts';
+import { checkGuard, endOfVote, type GuardedAction, guardFlawText, payloadDigest } from '../../byzantine/certificates/guard.ts';
 import type { Hashes } from '../../byzantine/crypto.ts';
+import { defined } from '../../core/assert.ts';
 import { equalBytes } from '../../core/bytes.ts';
 import { failure, type Failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
@@ -22,8 +23,9 @@ import { changeConfiguration } from '../../raft/configuration.ts';
 import { type ConfigurationChange, decodeConfigurationChange, leaveJoint } from '../../raft/configuration-change.ts';
 import type { AppendEntries, Configuration, Entry } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { GuardedCommand } from '../../state/enact.ts';
+import type { GuardedCommand, VoteEnd } from '../../state/enact.ts';
 import type { EpochRecord } from '../../state/members.ts';
+import { certificateDocument, decisionIn } from '../../verify/document.ts';
 import { decodeGuarded, type GuardedEntry } from '../../wire/guarded.ts';
 
 /** Options of a node's guard. */
@@ -376,6 +378,7 @@ export class Guard {
     const { hashes, verify } = this.#rules;
     const verdict = checkGuard(certificate, action, { hashes, verify, configuration });
     if (!verdict.ok) return { ok: false, detail: guardFlawText(verdict.flaw, configuration) };
+    if (action.kind === endOfVote.kind) return { ok: true, ts, command: voteEndOf(verdict.certificate, configuration) };
     const { id, proposal } = verdict.certificate.proposal;
     const { epoch, proposer, proposerSeq, notAfterMs } = proposal;
     const digest = payloadDigest(hashes, action.payload);
@@ -419,6 +422,27 @@ export class Guard {
     const link = configuration && { configuration, certificate: bytesOf(context) };
     return link && checkLink(this.#rules, epoch, link) === undefined ? link : undefined;
   }
+}
+
+/** The state keeps these texts, so their layout can change only with a state version. */
+function voteEndOf(certificate: Certificate, configuration: EpochConfiguration): VoteEnd {
+  const { id, proposal } = certificate.proposal;
+  const { kind, items, epoch, proposer, proposerSeq, notAfterMs } = proposal;
+  const document = certificateDocument(certificate, configuration);
+  const decision = decisionIn(document, 0);
+  return {
+    ...defined(items[0], 'a proposal has an item'),
+    proposal: id,
+    kind,
+    payload: '',
+    epoch,
+    proposer,
+    proposerSeq,
+    notAfterMs,
+    option: decision.state === 'decided' ? decision.outcome : undefined,
+    certificate: document.certificate,
+    decision: JSON.stringify(decision),
+  };
 }
 
 const isOf = ({ members }: EpochConfiguration, voters: readonly NodeId[]): boolean =>

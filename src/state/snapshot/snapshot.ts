@@ -9,6 +9,7 @@ import type { Decision, Decisions } from '../decisions.ts';
 import type { FirstAnswer, IdempotencyKeys } from '../idempotency.ts';
 import type { KeyEntry, KeyValue } from '../key-value.ts';
 import type { Lock, Locks } from '../locks.ts';
+import type { LoggedVotes } from '../logged-votes.ts';
 import type { StateLimits } from '../../tasks/limits.ts';
 import type { EpochRecord, EpochTable, JoinRight, MemberRecord, MemberTable } from '../members.ts';
 import type { NotifierSetup, NotifierTable } from '../notifier.ts';
@@ -25,6 +26,7 @@ import { readJoinRight, readToken, writeJoinRight, writeToken } from './token-re
 import { copyRecords, readCopy } from './copy-records.ts';
 import { historyKinds, historyTableRecords, readHistoryTable } from './history-table-records.ts';
 import { readDecision, writeDecision } from './decision-record.ts';
+import { readVoteRecord, voteForNewCluster, voteRecords } from './vote-records.ts';
 import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
 import { readWork, workKinds, workRecords, type WorkTables } from './work-records.ts';
 import { readTeamwork, teamworkKinds, teamworkRecords, type TeamworkTables } from './teamwork-records.ts';
@@ -50,6 +52,8 @@ export const recordKinds = [
   'loss',
   'decision',
   'forgotten',
+  'vote',
+  'voted',
   'secret',
   'access',
   'retired',
@@ -78,7 +82,15 @@ export const recordKinds = [
 ] as const;
 type PartKind = Exclude<
   (typeof recordKinds)[number],
-  'state' | 'lock' | 'logbook' | 'task' | 'sibling' | 'end' | (typeof workKinds | typeof teamworkKinds | typeof historyKinds)[number]
+  | 'state'
+  | 'lock'
+  | 'vote'
+  | 'voted'
+  | 'logbook'
+  | 'task'
+  | 'sibling'
+  | 'end'
+  | (typeof workKinds | typeof teamworkKinds | typeof historyKinds)[number]
 >;
 
 const isAmong = <Kind extends string>(kinds: readonly Kind[], kind: string): kind is Kind => kinds.some((one) => one === kind);
@@ -96,6 +108,7 @@ interface Parts extends WorkTables, TeamworkTables {
   readonly placement: Placement;
   readonly epochs: EpochTable;
   readonly decisions: Decisions;
+  readonly votes: LoggedVotes;
   readonly secrets: Secrets;
   readonly tokens: Tokens;
   readonly copies: Copies;
@@ -116,6 +129,7 @@ interface View {
   readonly lost: Iterable<NodeId>;
   readonly decisions: Iterable<Decision>;
   readonly forgotten: Iterable<readonly [proposer: number, proposerSeq: number]>;
+  readonly votes: Iterable<SnapshotRecord>;
   readonly secrets: Iterable<Secret>;
   readonly access: Iterable<Token>;
   readonly retired: Iterable<string>;
@@ -173,6 +187,7 @@ const smallOf = ({ epochs, decisions, secrets, tokens, placement, ...tables }: P
   batches: [...tables.batches.all()],
   decisions: [...decisions.all()],
   forgotten: [...decisions.forgotten()],
+  votes: voteRecords(tables.votes),
   secrets: [...secrets.all()],
   access: [...tokens.all()],
   retired: [...tokens.retired],
@@ -234,6 +249,7 @@ function* body(view: View, at: Moment): Generator<SnapshotRecord, void, undefine
   if (at.version < versionWith.snapshotHead) yield* epochsIn(view);
   for (const decision of view.decisions) yield writeDecision(decision);
   for (const [proposer, proposerSeq] of view.forgotten) yield ['forgotten', proposer, proposerSeq];
+  yield* view.votes;
   for (const token of view.access) yield writeToken(token);
   for (const id of view.retired) yield ['retired', id];
   yield* writeSecrets(view.secrets, view.sealKeys);
@@ -275,7 +291,7 @@ function readMember(fields: RecordFields): MemberRecord {
 
 /** Records about the old members and their clients, which a new cluster with other members must not use, or can't. */
 const kindsOfMembers = ['member', 'token', 'access', 'retired', 'epoch', 'loss', 'decision', 'forgotten', 'sealkey', ...sealedKinds];
-const ofMembers: ReadonlySet<unknown> = new Set([...kindsOfMembers, ...placementKinds, 'handlekey', 'copy', 'notifier']);
+const ofMembers: ReadonlySet<unknown> = new Set([...kindsOfMembers, ...placementKinds, 'handlekey', 'copy', 'notifier', 'voted']);
 
 /**
  * The same state for a new cluster with other members. It leaves out the old members' addresses, tokens and decisions,
@@ -286,9 +302,10 @@ export function* forNewCluster(records: Iterable<SnapshotRecord>): Generator<Sna
   let count = 0;
   for (const record of records) {
     const [kind, name = null, value = null, version = null] = record;
-    if (ofMembers.has(kind)) continue;
+    const kept = kind === 'vote' ? voteForNewCluster(record) : record;
+    if (ofMembers.has(kind) || kept === undefined) continue;
     if (kind === 'end') yield ['end', count];
-    else yield kind === 'secret' ? [kind, name, value, version, null] : record;
+    else yield kind === 'secret' ? [kind, name, value, version, null] : kept;
     count += 1;
   }
 }
@@ -356,6 +373,7 @@ export class RecordReader {
     else if (kind === 'task') restoreRun(this.#parts, [this.#withLogbook(readTask(fields))]);
     else if (kind === 'end') this.#hasEnded = fields.number() === this.#count;
     else if (kind === 'lock') this.#parts.locks.put(readLock(fields));
+    else if (kind === 'vote' || kind === 'voted') readVoteRecord(this.#parts.votes, kind, fields);
     else if (isAmong(workKinds, kind)) readWork(this.#parts, kind, fields);
     else if (isAmong(teamworkKinds, kind)) readTeamwork(this.#parts, kind, fields);
     else if (isAmong(historyKinds, kind)) readHistoryTable(this.#parts.history, kind, fields);

@@ -8,7 +8,7 @@ describe('client: the requests for votes', () => {
     const [time, sizes] = [new MemoryCluster(0), new Array<number>()];
     const request = (_method: string, _path: string, { body }: { body: object }) => (sizes.push([body].flat().length), answer(body));
     const requests = new VoteRequests({ surroundings: time, cells: { http: { request } } } as never);
-    return { time, sizes, ask: (kind = 'k') => requests.untilEnd({ kind, subject: 's', payload: '', options: [] }, undefined) };
+    return { time, sizes, ask: (kind = 'k') => requests.untilEnd({ kind, subject: 's', payload: '', options: [] }, {}) };
   }
 
   it('gather the votes of many turns while one request is unanswered', async () => {

@@ -1,6 +1,8 @@
 import { rowsLike } from '../../../sim/drill/rows.ts';
 import { nextConfiguration, successionAction } from '../../../src/byzantine/certificates/epoch-chain.ts';
-import type { GuardedAction } from '../../../src/byzantine/certificates/guard.ts';
+import { encodeCertificate } from '../../../src/byzantine/certificates/certificate.ts';
+import { endOfVote, type GuardedAction } from '../../../src/byzantine/certificates/guard.ts';
+import { forLog } from '../../../src/node/votes/logged-vote-driver.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import type { EpochConfiguration } from '../../../src/byzantine/epoch.ts';
 import { defined } from '../../../src/core/assert.ts';
@@ -18,6 +20,7 @@ import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts
 import { encodeGuarded } from '../../../src/wire/guarded.ts';
 import { Electorate } from '../../support/votes/electorate.ts';
 import { registration, startTs, tokenCreation, revival } from '../../support/state/log.ts';
+import { openingOf } from '../../support/state/logged-votes.ts';
 import { settings, work } from '../../support/state/work-log.ts';
 import { applyLog, fiveMembers, founding, rules, seeds } from './reading.ts';
 
@@ -348,6 +351,18 @@ function addMembers(log: Writer): void {
 }
 
 /** Enacts a decision, adds a fifth voter, and takes that one in again after it has lost its disk. */
+function addOpenVotes(log: Writer): void {
+  log.add(openingOf('stays open', 1), openingOf('ends', 2), { op: 'DropVote', key: 'stays open' });
+}
+
+function addEndedVote(log: Writer): void {
+  const { voters } = log;
+  const proposal = voters.proposal({ kind: 'deploy' });
+  log.add({ op: 'ProposeVote', key: 'ends', proposal: forLog(proposal) });
+  const certificate = encodeCertificate(voters.certificate({ proposal, withBallots: true }));
+  log.append('guarded', encodeGuarded({ ts: log.ts, certificate, ...endOfVote }));
+}
+
 function addEpoch(log: Writer): void {
   const ids = fiveMembers.members.map((one) => one.nodeId);
   const fifth = defined(ids[4], 'there are five members');
@@ -419,7 +434,9 @@ export function sampleLog(): readonly Entry[] {
     addTeamwork,
     addLocks,
     addMembers,
+    addOpenVotes,
     addEpoch,
+    addEndedVote,
     addPlainSecrets,
     addSealedSecret,
   ])

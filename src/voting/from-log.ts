@@ -1,0 +1,91 @@
+import { invalidField } from '../byzantine/certificates/proposal-validity.ts';
+import { decodeSignedProposal } from '../byzantine/encoding/encoding.ts';
+import type { ProposalId } from '../byzantine/proposal.ts';
+import type { EnginesParts } from './engines.ts';
+import type { AskingStep, Instance } from './instance.ts';
+import type { Intake } from './intake.ts';
+import { mayBind } from './successions.ts';
+import { forgetRenewal, renewalChange, type Renewals } from './vote-records.ts';
+
+/** An open vote of this epoch, as the log has it. */
+export interface CommittedVote {
+  readonly id: ProposalId;
+  /** The signed proposal in base64. */
+  readonly signed: string;
+  readonly payload: string;
+  /** The ids that the vote had in earlier epochs, oldest first. */
+  readonly formerIds: readonly ProposalId[];
+  readonly asker: AskingStep | undefined;
+  /** The most time that is left for ballots. */
+  readonly leftMs: number;
+}
+
+interface FromLogParts extends EnginesParts {
+  readonly intake: Intake;
+  readonly renewals: Renewals;
+}
+
+/**
+ * Takes part in the votes whose proposals the log has. No member sends such a proposal, and its proposer doesn't renew
+ * it. The log only says what is asked: this node checks the proposal like any other.
+ */
+export class FromLog {
+  readonly #parts: FromLogParts;
+
+  constructor(parts: FromLogParts) {
+    this.#parts = parts;
+  }
+
+  /** Begins the vote if it is new here, and ends the time for ballots once none is left. It may be repeated. */
+  follow(vote: CommittedVote): void {
+    const { open, clock } = this.#parts;
+    const instance = open.get(vote.id) ?? this.#begin(vote);
+    // A leader that lies must not end a vote that came from a member.
+    if (instance === undefined || !open.logged.has(instance)) return;
+    instance.asker = vote.asker;
+    // The other members can't have decided and forgotten a vote that is open in the log.
+    instance.ignoredSinceMs = undefined;
+    const nowMs = clock.monotonicMs();
+    if (vote.leftMs <= 0 && instance.engine !== undefined && instance.engine.leftMs(nowMs) > 0) {
+      instance.engine.endBallots(nowMs);
+      open.touch(instance);
+    }
+  }
+
+  /** Asks for the certificates of the votes that have ended in the log, and not here. */
+  seekEnded(isOpenInLog: (id: ProposalId) => boolean): void {
+    const { open, links } = this.#parts;
+    for (const { proposal } of open.logged) if (!isOpenInLog(proposal.id)) links.pushToAll({ type: 'get', digest: proposal.id });
+  }
+
+  /** Takes a certificate that the log has kept longer than this node, or has got sooner. */
+  takeCertificate(id: ProposalId, bytes: Uint8Array): void {
+    const { certificates, intake } = this.#parts;
+    if (certificates.has(id)) return;
+    certificates.seek(id);
+    intake.onCertificate(bytes);
+  }
+
+  #begin(vote: CommittedVote): Instance | undefined {
+    const { trust, boot, open, certificates, intake } = this.#parts;
+    if (certificates.has(vote.id)) return undefined;
+    const signed = decodeSignedProposal(trust.hashes, new Uint8Array(Buffer.from(vote.signed, 'base64')));
+    // Votes on the members have limits of their own, which the log must not get around.
+    if (signed?.id !== vote.id || mayBind(signed.proposal) || boot.mayHaveForgotten(signed.proposal)) return undefined;
+    if (invalidField(signed, trust.configuration, trust.verify) !== undefined) return undefined;
+    const instance = open.beginLogged(signed, Math.max(0, Math.min(signed.proposal.timeoutMs, vote.leftMs)));
+    intake.onPayload(new TextEncoder().encode(vote.payload));
+    for (const former of vote.formerIds) this.#noteRenewal(former, signed.id);
+    intake.onBegun(instance);
+    return instance;
+  }
+
+  #noteRenewal(id: ProposalId, next: ProposalId): void {
+    const { renewals, configuration, flush } = this.#parts;
+    // No chain of renewals may become a circle, even if the leader lies.
+    if (id === next || renewals.has(id) || renewals.has(next)) return;
+    const renewal = { id, epoch: configuration.epoch, next };
+    const forgotten = renewals.add(renewal);
+    flush.save(renewalChange(renewal), ...(forgotten === undefined ? [] : [forgetRenewal(forgotten)]));
+  }
+}
