@@ -67,8 +67,8 @@ export class StepWorkers {
     for (; ; await pause(100 + below(300))) {
       // The task may have moved on when these arrive.
       const calls: Promise<unknown>[] = [];
-      for (const { id, wait, payer, isOverBudget, inbox, link } of this.open) {
-        if (link === undefined && inbox.length < 2 && below(wait?.kind === 'signal' ? 2 : 8) === 0)
+      for (const { id, waits, payer, isOverBudget, inbox, link } of this.open) {
+        if (link === undefined && inbox.length < 2 && below(waits.some(({ kind }) => kind === 'signal') ? 2 : 8) === 0)
           calls.push(tasks.signal(id, 'packed', id));
         const usd = (payer?.accounts.get('usd')?.spent ?? 0) / 1e6 + 3;
         if (payer !== undefined && isOverBudget) calls.push(tasks.setBudget(payer.id, { usd }));

@@ -184,7 +184,7 @@ export class QueueModel {
       else task.isApproved = true;
     } else if (command.op === 'ReceiveTasks') for (const { task } of command.tasks) this.#task(task).attempt.isReceived = true;
     else if (isWrite(command)) {
-      const [task, isLast] = [this.#task(command.task), command.op === 'WaitTask'];
+      const [task, isLast] = [this.#task(command.task), command.op === 'WaitTask' || command.op === 'SuspendTask'];
       if (task.last.fence === command.fence && (isLast || command.usage !== undefined))
         this.#onUsage(task, command.usage ?? {}, isLast, ts);
     } else if ('usage' in command && command.usage !== undefined)
@@ -194,6 +194,7 @@ export class QueueModel {
 
   onEvent(event: StateEvent, command: Command): void {
     if (event.kind === 'task') this.#onTask(event, command);
+    else if (event.kind === 'step') this.stepModel.onStep(event);
     else if (event.kind === 'agent') this.#onAgent(event, command);
     else if (event.kind === 'seat') {
       const holder = event.holder === undefined ? undefined : this.agents.get(event.holder);

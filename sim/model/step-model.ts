@@ -1,5 +1,5 @@
 import type { TaskId } from '../../src/core/ids.ts';
-import type { StepKind } from '../../src/core/steps.ts';
+import type { StepKind, WaitKind } from '../../src/core/steps.ts';
 import { type Command, type CommandOf, commandsIn, submissionsIn } from '../../src/state/commands.ts';
 import type { Submission } from '../../src/state/work-fields.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
@@ -7,15 +7,16 @@ import type { TaskOptions } from '../../src/tasks/task-options.ts';
 import { isHeld, isTerminal, type Task, type TaskState } from '../../src/tasks/task.ts';
 
 export type TaskEvent = Extract<StateEvent, { readonly kind: 'task' }>;
-const writes = ['SaveStep', 'FailStep', 'SaveCheckpoint', 'SpawnTasks', 'SaveCleanUp', 'WaitTask'] as const;
+export type StepEvent = Extract<StateEvent, { readonly kind: 'step' }>;
+const writes = ['SaveStep', 'FailStep', 'SaveCheckpoint', 'SpawnTasks', 'SaveCleanUp', 'WaitTask', 'OpenWaits', 'SuspendTask'] as const;
 export type Write = CommandOf<(typeof writes)[number]>;
-/** A write that becomes a step. */
-type Progress = Exclude<Write, CommandOf<'SaveCheckpoint' | 'FailStep'>>;
+/** A write that becomes one step. */
+type Progress = CommandOf<'SaveStep' | 'SpawnTasks' | 'SaveCleanUp' | 'WaitTask'>;
 
 export const isWrite = (command: Command): command is Write => writes.some((op) => op === command.op);
 
 export const makesStep = (command: Command): command is Progress =>
-  isWrite(command) && command.op !== 'SaveCheckpoint' && command.op !== 'FailStep';
+  command.op === 'SaveStep' || command.op === 'SpawnTasks' || command.op === 'SaveCleanUp' || command.op === 'WaitTask';
 
 export const stepNameOf = (write: Progress): string =>
   write.op === 'SaveCleanUp' && write.tasks.length === 0 ? `${write.name}:withdrawn` : write.name;
@@ -28,8 +29,20 @@ export interface SavedStep {
   readonly error: string | undefined;
   /** The command that began it. */
   readonly write: Write;
+  /** Set if it was a wait. */
+  readonly wait?: Wait;
   /** When a failed step ran. */
   readonly span?: { readonly fromTs: number; readonly toTs: number };
+}
+
+export interface Wait {
+  readonly name: string;
+  readonly kind: WaitKind;
+  readonly names: readonly string[];
+  readonly untilTs: number;
+  readonly seen: number | undefined;
+  /** The command that opened it. */
+  readonly write: Write;
 }
 
 /** A task as the child of another. */
@@ -37,6 +50,8 @@ interface ParentLink {
   readonly parent: StepState;
   readonly spawn: string;
   readonly isDetached: boolean;
+  /** That of its call. */
+  readonly seen?: number | undefined;
 }
 
 /** A clean-up task, and the task whose end calls for it. */
@@ -54,7 +69,8 @@ export class StepState {
   last: TaskEvent;
   steps: readonly SavedStep[] = [];
   inbox: readonly CommandOf<'SignalTask'>[] = [];
-  wait: (CommandOf<'WaitTask'> & { readonly untilTs: number }) | undefined;
+  waits: readonly Wait[] = [];
+  isSuspended = false;
   checkpoint: (CommandOf<'SaveCheckpoint'> & { readonly stepsBefore: number }) | undefined;
   children: readonly StepState[] = [];
   /** Those of its children that the cluster has made for its race. They stay after its success. */
@@ -107,22 +123,36 @@ export class StepState {
     return this.steps.flatMap(({ name, write }) => (write.op === 'SaveCleanUp' && stands(name) ? write.tasks : []));
   }
 
-  /** The children that its wait is for. */
-  get joined(): readonly StepState[] {
-    return this.children.filter(({ link }) => this.wait?.names.includes(link?.spawn ?? ''));
+  /** The waits of a command that are neither open nor saved. `OpenWaits` opens none for a cancelled task. */
+  newWaitsIn(write: CommandOf<'WaitTask' | 'OpenWaits'>): readonly (CommandOf<'WaitTask'> | CommandOf<'OpenWaits'>['waits'][number])[] {
+    const known = new Set([...this.steps, ...this.waits].map(({ name }) => name));
+    const given = write.op === 'WaitTask' ? [write] : this.last.state === 'cancelling' ? [] : write.waits;
+    return given.filter(({ name }) => !known.has(name));
   }
 
-  /** The signal that ends its wait. */
-  get signal(): CommandOf<'SignalTask'> | undefined {
-    return this.inbox.find(({ name }) => this.wait?.kind === 'signal' && this.wait.names.includes(name));
+  dropWaits(): void {
+    this.waits = [];
+    this.isSuspended = false;
   }
 
-  /** The outcome that its wait has at any time. */
-  get outcome(): string | undefined {
-    const { wait, signal, joined } = this;
-    if (signal !== undefined) return `{"name":"${signal.name}","value":${signal.value}}`;
-    if (wait?.kind !== 'join' && wait?.kind !== 'race') return undefined;
+  /** The children that a wait is for. */
+  joinedBy({ name, kind, names }: Wait): readonly StepState[] {
+    return this.children.filter(({ link }) => (kind === 'call' ? [name] : names).includes(link?.spawn ?? ''));
+  }
+
+  /** The signal that ends a wait. */
+  signalFor({ kind, names }: Wait): CommandOf<'SignalTask'> | undefined {
+    return this.inbox.find(({ name }) => kind === 'signal' && names.includes(name));
+  }
+
+  /** The outcome that a wait has at any time. */
+  outcomeOf(wait: Wait): string | undefined {
+    const signal = this.signalFor(wait);
+    if (signal !== undefined) return `{"name":${JSON.stringify(signal.name)},"value":${signal.value}}`;
+    if (wait.kind !== 'join' && wait.kind !== 'race' && wait.kind !== 'call') return undefined;
+    const joined = this.joinedBy(wait);
     const ends = joined.flatMap(({ id, firstEnd }) => (firstEnd === undefined ? [] : { id, ...firstEnd }));
+    if (wait.kind === 'call') return ends[0] && JSON.stringify({ task: ends[0].id, state: ends[0].state });
     const [winner] = ends.filter(({ state }) => wait.kind === 'race' && state === 'succeeded').toSorted((a, b) => a.number - b.number);
     if (winner !== undefined) return endsText([winner]);
     return ends.length === joined.length ? endsText(ends) : undefined;
@@ -166,10 +196,13 @@ export class StepModel {
   }
 
   /** True if this accepted command, which is not noted yet, brings its task a step further. */
-  isProgress(command: Command): command is Progress {
-    if (!makesStep(command)) return false;
+  isProgress(command: Command): command is Progress | CommandOf<'OpenWaits' | 'SuspendTask'> {
+    if (!isWrite(command)) return false;
     const stepState = this.of(command.task);
-    return stepState?.isHeldUnder(command.fence) === true && !stepState.steps.some(({ name }) => name === stepNameOf(command));
+    if (stepState?.isHeldUnder(command.fence) !== true) return false;
+    if (command.op === 'OpenWaits') return stepState.newWaitsIn(command).length > 0;
+    if (command.op === 'WaitTask' || command.op === 'SuspendTask') return true;
+    return makesStep(command) && !stepState.steps.some(({ name }) => name === stepNameOf(command));
   }
 
   /** Notes an accepted command, before its events. */
@@ -198,18 +231,40 @@ export class StepModel {
         stepState.failures.set(name, Math.max(attempt, stepState.failures.get(name) ?? 0));
     } else if (command.op === 'RewindTask') {
       rewind(stepState, command.from, version);
-      [stepState.wait, stepState.attemptsBefore] = [undefined, stepState.last.attempt];
+      stepState.dropWaits();
+      stepState.attemptsBefore = stepState.last.attempt;
     } else if (command.op === 'RetryTask') {
       this.#retry(stepState, command.from, version, keptTask);
     } else if (this.isProgress(command)) {
       stepState.attemptsBefore = stepState.last.attempt - 1;
-      if (command.op === 'WaitTask') stepState.wait = { ...command, untilTs: ts + (command.ms ?? Infinity) };
+      if (command.op === 'WaitTask' || command.op === 'OpenWaits' || command.op === 'SuspendTask')
+        this.#open(stepState, command, ts, keptTask);
       else if (command.op === 'SaveStep') {
         const span = { fromTs: Math.max(ts - command.ms, stepState.assignedTs), toTs: ts };
         stepState.steps = [...stepState.steps, { ...stepOf(command), ...(command.error !== undefined && { span }) }];
         stepState.failures.delete(command.name);
       } else stepState.steps = [...stepState.steps, stepOf(command)];
     }
+  }
+
+  /** A call that opens again waits for the next end of its child, unless that has succeeded or was removed. */
+  #open(stepState: StepState, write: CommandOf<'WaitTask' | 'OpenWaits' | 'SuspendTask'>, ts: number, keptTask: KeptTask): void {
+    for (const { name, kind, names, ms = Infinity, ...given } of write.op === 'SuspendTask' ? [] : stepState.newWaitsIn(write)) {
+      const seen = 'seen' in given ? (given.seen ?? stepState.steps.length) : undefined;
+      stepState.waits = [...stepState.waits, { name, kind, names, untilTs: ts + ms, seen, write }];
+      const child = stepState.children.find(({ link }) => kind === 'call' && link?.spawn === name);
+      if (child === undefined || this.of(child.id) !== child || keptTask(child.id) === undefined) continue;
+      child.dismissal = undefined;
+      child.firstEnd = isTerminal(child.last.state) ? { state: child.last.state, number: this.#ends++ } : undefined;
+    }
+    stepState.isSuspended = write.op !== 'OpenWaits';
+  }
+
+  /** A wait ends with the event of its step. */
+  onStep({ task, name }: StepEvent): void {
+    const stepState = this.of(task);
+    const wait = stepState?.waits.find((each) => each.name === name);
+    if (stepState !== undefined && wait !== undefined) endWait(stepState, wait);
   }
 
   /** A row returns as it ended. It learns how its children have ended since, as far as the state has them. */
@@ -251,7 +306,7 @@ export class StepModel {
     stepState.last = event;
     if (event.state === 'assigned') stepState.used.clear();
     if (event.state === 'assigned') stepState.assignedTs = event.ts;
-    if (event.reason === 'woken') wake(stepState);
+    if (event.reason === 'woken') stepState.isSuspended = false;
     // Its parent is retried, and asks it again.
     if (event.reason === 'retried' && (command.op !== 'RetryTask' || command.task !== stepState.id)) stepState.firstEnd = undefined;
     if (event.reason === 'racing') beginRace(stepState, this.#newRunners.splice(0));
@@ -271,8 +326,8 @@ export class StepModel {
         .flatMap(submissionsIn)
         .find(({ task }) => task === event.task) ??
       {};
-    const parent = command.op === 'SpawnTasks' ? this.of(command.task) : undefined;
-    const link = command.op === 'SpawnTasks' ? parent && { parent, spawn: command.name, isDetached: command.detached } : undefined;
+    const parent = command.op === 'SpawnTasks' || command.op === 'OpenWaits' ? this.of(command.task) : undefined;
+    const link = parent && linkOf(parent, event.task, command);
     const stepState = new StepState(event, options, link);
     if (parent !== undefined) parent.children = [...parent.children, stepState];
     stepState.cleanUp = owed;
@@ -290,7 +345,8 @@ export class StepModel {
     stepState.firstEnd ??= { state, number: stepState.lastEnd.number };
     if (state !== 'dead' || stepState.dismissal !== undefined) dismiss(stepState.children, 'parent_ended');
     else if (stepState.isAbandoned) abandonBelow(stepState);
-    stepState.wait = stepState.dismissal = undefined;
+    stepState.dropWaits();
+    stepState.dismissal = undefined;
     if (state === 'cancelled' || state === 'expired')
       for (const submission of stepState.cleanUps) this.owed.set(submission.task, { parent: stepState, submission });
     if (state === 'succeeded') stepState.failures.clear();
@@ -306,25 +362,36 @@ export function stepOf(write: Exclude<Progress, CommandOf<'WaitTask'>>): SavedSt
   return { name, kind, value: JSON.stringify(value), error: undefined, write };
 }
 
+function linkOf(parent: StepState, child: TaskId, command: Command): ParentLink | undefined {
+  if (command.op === 'SpawnTasks') return { parent, spawn: command.name, isDetached: command.detached };
+  if (command.op !== 'OpenWaits') return undefined;
+  const given = command.waits.filter(({ kind }) => kind === 'call')[command.tasks.findIndex(({ task }) => task === child)];
+  const call = parent.waits.find(({ name }) => name === given?.name);
+  return call && { parent, spawn: call.name, isDetached: false, seen: call.seen };
+}
+
 function beginRace(race: StepState, runners: readonly StepState[]): void {
   race.children = race.runners = [...race.runners, ...runners];
   for (const runner of runners) [runner.link, runner.payer] = [{ parent: race, spawn: 'race', isDetached: false }, race.payer];
 }
 
-function wake(stepState: StepState): void {
-  const { wait: write, outcome: value = 'null', signal, joined } = stepState;
-  if (write === undefined) return;
-  if (write.kind === 'race') dismiss(joined, 'race_lost');
+/** The error of a failed call is only its child's state. */
+function endWait(stepState: StepState, wait: Wait): void {
+  const { name, kind, write } = wait;
+  const value = stepState.outcomeOf(wait) ?? 'null';
+  const signal = stepState.signalFor(wait);
+  const joined = stepState.joinedBy(wait);
+  const state = kind === 'call' ? joined[0]?.firstEnd?.state : undefined;
+  if (kind === 'race') dismiss(joined, 'race_lost');
   if (signal !== undefined) stepState.inbox = stepState.inbox.toSpliced(stepState.inbox.indexOf(signal), 1);
-  stepState.steps = [
-    ...stepState.steps,
-    { name: write.name, kind: write.kind === 'race' ? 'join' : write.kind, value, error: undefined, write },
-  ];
-  stepState.wait = undefined;
+  const error = state === 'succeeded' ? undefined : state;
+  stepState.steps = [...stepState.steps, { name, kind: kind === 'race' ? 'join' : kind, value, error, write, wait }];
+  stepState.waits = stepState.waits.filter((each) => each !== wait);
 }
 
 /** Whether the handler may have begun the later step because of the failure at this place. */
-function mayAnswer({ write, span }: SavedStep, failure: SavedStep, place: number): boolean {
+function mayAnswer({ write, wait, span }: SavedStep, failure: SavedStep, place: number): boolean {
+  if (wait?.seen !== undefined) return wait.seen > place;
   if ('seen' in write && write.seen !== undefined) return write.seen > place;
   return span === undefined || span.fromTs > (failure.span?.toTs ?? 0);
 }
@@ -332,12 +399,17 @@ function mayAnswer({ write, span }: SavedStep, failure: SavedStep, place: number
 function rewind(stepState: StepState, from: string | undefined, version: number): void {
   const { steps, children, checkpoint } = stepState;
   const failed = steps.filter(
-    (step, at) => step.error !== undefined && !steps.slice(at + 1).some((later) => version < 7 || mayAnswer(later, step, at)),
+    (step, at) =>
+      step.error !== undefined &&
+      !steps.slice(at + 1).some((later) => version < 7 || mayAnswer(later, step, at)) &&
+      !children.some(({ link }) => (link?.seen ?? 0) > at),
   );
   const first = from ?? failed[0]?.name;
   const count = first === undefined ? steps.length : steps.findIndex(({ name }) => name === first);
   const discarded = from === undefined ? failed : steps.slice(count);
-  const forgotten = children.filter(({ link }) => discarded.some(({ name }) => name === link?.spawn));
+  // Only `--from` forgets the child of a call, also if that call has not ended.
+  const isKept = (spawn: string | undefined): boolean => from === undefined || steps.slice(0, count).some(({ name }) => name === spawn);
+  const forgotten = children.filter(({ link }) => !isKept(link?.spawn));
   dismiss([...forgotten, ...stepState.runners], 'step_forgotten');
   stepState.steps = steps.filter((step) => !discarded.includes(step));
   stepState.failures.clear();

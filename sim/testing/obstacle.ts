@@ -6,9 +6,10 @@ import type { World } from '../world/world.ts';
 /** Says what an unfinished task waits for, and what a test can do about it. It prefers a child to its parent. */
 export function obstacleIn(world: World, ts: number): string | undefined {
   const state = leaderOf(world)?.state;
-  for (const { id, wait } of world.steps.stepModel.live) {
+  for (const { id, isSuspended, waits } of world.steps.stepModel.live) {
     const task = state?.tasks.get(id);
-    if (state === undefined || task === undefined || wait?.kind === 'join' || wait?.kind === 'race') continue;
+    const awaitsChildren = isSuspended && waits.every(({ kind }) => kind === 'join' || kind === 'race' || kind === 'call');
+    if (state === undefined || task === undefined || awaitsChildren) continue;
     const [reason] = [...reasonsOf(state, task, ts), ...agentReasonOf(state, task, ts)];
     if (reason !== undefined) return `${id}: ${reason.detail}${adviceOn(task, reason.gate)}`;
   }
@@ -16,8 +17,8 @@ export function obstacleIn(world: World, ts: number): string | undefined {
 }
 
 function adviceOn(task: Task, gate: string): string {
-  const { wait } = logbookOf(task);
-  if (wait?.kind === 'signal')
+  const wait = logbookOf(task).waits.findLast(({ kind }) => kind === 'signal');
+  if (gate === 'wait' && wait !== undefined)
     return `; call client.tasks.signal('${task.id}', '${wait.names[0]}')${wait.untilTs === undefined ? '' : ', or skip() its timeout'}`;
   if (gate === 'task-budget') return '; call client.tasks.setBudget()';
   if (gate === 'time') return '; skip() that time';

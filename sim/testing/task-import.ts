@@ -84,6 +84,8 @@ export class TaskImport {
         return void this.#send({ op: 'SaveStep', ...this.#hold(), name, value: textOf(value), error, ms: 0 });
       case 'spawn':
         return this.#spawn(name);
+      case 'call':
+        return this.#call(name);
       // The file lacks the clean-up task, so the handler saves it again.
       case 'cleanup':
         return undefined;
@@ -118,6 +120,15 @@ export class TaskImport {
     const tasks = children.map(({ id, ended }) => submission(standIn(id, ended), id));
     this.#send({ op: 'SpawnTasks', ...this.#hold(), name, detached: false, tasks });
     for (const child of new Set([...joined, ...children])) this.#end(child);
+  }
+
+  #call(name: string): void {
+    const { path, task } = this.#file;
+    const child = task.children?.find(({ spawn }) => spawn === name);
+    if (child?.ended === undefined) throw new TaskFileError(path, `has no end of the child of step ${name}`);
+    const waits = [{ name, kind: 'call', names: [], ms: undefined, seen: undefined } as const];
+    this.#send({ op: 'OpenWaits', ...this.#hold(), waits, tasks: [submission(standIn(child.id, child.ended), child.id)] });
+    this.#end(child);
   }
 
   #joinedBy({ name, value }: Pick<Step, 'name' | 'value'>): readonly Child[] {

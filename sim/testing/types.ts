@@ -1,6 +1,5 @@
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskDefinition } from '../../src/client/task-definition.ts';
-import type { TaskHandler } from '../../src/client/worker/handler.ts';
 import type { AgentRegistration } from '../../src/client/types.ts';
 import type { TypedHandler } from '../../src/client/worker/typed-handler.ts';
 
@@ -45,7 +44,7 @@ export interface SimulatedWorker {
     handler: TypedHandler<NoInfer<Payload>, NoInfer<Returned>>,
   ): SimulatedWorker;
   /** The type `*` handles all tasks that have no handler of their own. */
-  onTask(type: string, handler: TaskHandler): SimulatedWorker;
+  onTask(type: string, handler: TypedHandler<unknown, unknown>): SimulatedWorker;
   /** Drains the worker. It doesn't start again. */
   drain(options?: { readonly deadlineMs?: number }): Promise<void>;
 }

@@ -49,7 +49,8 @@ export class WallClocks {
 
   /** Skips towards the end of a sleep, if tasks only wait. */
   skipSleep(): void {
-    const endTs = [...this.#world.steps.stepModel.live].find(({ wait }) => wait?.kind === 'sleep')?.wait?.untilTs;
+    const waits = [...this.#world.steps.stepModel.live].flatMap((task) => task.waits);
+    const endTs = waits.find(({ kind }) => kind === 'sleep')?.untilTs;
     if (endTs !== undefined && endTs - this.unixMs > followMs && this.#isQuiet()) this.#jump(endTs - this.unixMs);
   }
 
@@ -76,7 +77,7 @@ export class WallClocks {
   #idleMsOf({ state, requires, notBeforeTs, deadlineTs = Infinity, extras }: Task): number {
     if (isHeld(state) || extras?.dismissal !== undefined) return 0;
     const isWaiting = state === 'blocked' || requires.includes('person');
-    return Math.min(deadlineTs, isWaiting ? (extras?.logbook?.wait?.untilTs ?? Infinity) : notBeforeTs) - this.unixMs;
+    return Math.min(deadlineTs, isWaiting ? (extras?.logbook?.dueTs ?? Infinity) : notBeforeTs) - this.unixMs;
   }
 
   /** Undefined unless a running leader has applied the whole log. */

@@ -13,6 +13,9 @@ import { shownJson } from './text.ts';
 
 // How HTTP and the stream read the steps of a task.
 
+/** The longest wait of a stream for a further step. Its client asks again. */
+export const tailWaitMs = 10_000;
+
 type Reader = Pick<NodeService, 'state' | 'readPoint'>;
 
 /** Resolves once this node has applied the assignment, and so every step of the earlier holders. */
@@ -27,29 +30,37 @@ export function taskHeldBy(node: Reader, { task: id, fence }: Holding): Task {
   throw new QuorateError(failure('stale_fence', `task ${id} is no longer held under fence ${fence}`));
 }
 
-/** The steps after the first `from`, as many as suit one reply of a stream. The first page has the checkpoint. */
+/** The steps after the first `from`, as many as suit one reply of a stream. The first page has the other parts. */
 export function stepsPage(node: Reader, task: Task, from: number): LargeValue {
-  const { steps, checkpoint, retries: all } = logbookOf(task);
+  const { steps, checkpoint, retries: all, waits: open } = logbookOf(task);
   const saved = from === 0 ? checkpoint?.value : undefined;
   const retries = from === 0 ? all.map(({ name, attempts }) => ({ name, attempts })) : [];
+  const waits = from === 0 ? open.map(({ name, kind }) => ({ name, kind })) : [];
   const items = [];
-  let length = saved?.length ?? 0;
+  let length = waits.reduce((sum, { name }) => sum + name.length, saved?.length ?? 0);
   for (const { name, kind, value, error, note } of withWholeJoins(node.state(), task, from, 2 * stepLimits.valueLength)) {
     items.push({ name, kind, value, error, note });
     length += stepLength({ name, value, error, note });
     if (length > stepLimits.valueLength) break;
   }
-  return [{ items, saved, retries, total: steps.length }, length];
+  return [{ items, saved, retries, waits, total: steps.length }, length];
 }
 
-/** The answer of `GET steps`. */
-export const wholeStepsView = (node: Reader, task: Task): z.infer<typeof stepsAnswer> =>
-  stepsView({ ...logbookOf(task), steps: [...withWholeJoins(node.state(), task, 0, stepLimits.length)] });
+/** The answer of `GET steps`, without the first `from` steps. */
+export const wholeStepsView = (node: Reader, task: Task, from = 0): z.infer<typeof stepsAnswer> =>
+  stepsView({ ...logbookOf(task), steps: [...withWholeJoins(node.state(), task, from, stepLimits.length)] });
 
 const iso = (ts: number): string => new Date(ts).toISOString();
 
-export function stepsView({ steps, checkpoint, wait, inbox, children, ends, retries }: Logbook): z.infer<typeof stepsAnswer> {
+export function stepsView({ steps, checkpoint, waits, inbox, children, ends, retries }: Logbook): z.infer<typeof stepsAnswer> {
   const states = new Map(ends.map(({ id, state }) => [id, state]));
+  const open = waits.map(({ name, kind, names, startedTs, untilTs }) => ({
+    name,
+    kind,
+    names: [...names],
+    startedAt: iso(startedTs),
+    until: untilTs === undefined ? undefined : iso(untilTs),
+  }));
   return {
     items: steps.map(({ value, startedTs, endedTs, ...step }) => ({
       ...step,
@@ -59,13 +70,8 @@ export function stepsView({ steps, checkpoint, wait, inbox, children, ends, retr
     })),
     retries: retries.length === 0 ? undefined : [...retries],
     saved: checkpoint && shownJson(checkpoint.value),
-    wait: wait && {
-      name: wait.name,
-      kind: wait.kind,
-      names: [...wait.names],
-      startedAt: iso(wait.startedTs),
-      until: wait.untilTs === undefined ? undefined : iso(wait.untilTs),
-    },
+    wait: open[0],
+    waits: open.length === 0 ? undefined : open,
     signals: inbox.map(({ name, value, ts }) => ({ name, value: shownJson(value), sentAt: iso(ts) })),
     children: children.map(({ id, spawn }) => ({ id, spawn, ended: states.get(id) })),
   };

@@ -69,6 +69,7 @@ export function taskView(node: Viewer, task: Task): ViewOf<typeof taskAnswer> {
     ...pickOptions(task.extras, plainOptions),
     approvalPayload: approval === 'vote' && asked !== undefined && isWaiting(state) ? approvalPayload(task) : undefined,
     parent: task.extras?.parent?.id,
+    call: task.extras?.parent?.call,
     runners: task.extras?.runners,
     winner: task.extras?.winner,
     agreed: task.extras?.agreed,

@@ -19,7 +19,16 @@ import type { Consistency, KeyChange, NewAgent, ReadOptions, TaskQuery, TaskSubm
 
 export const sha256Of = (text: string): string => hash('sha256', text);
 
-const optionalFields = new Set(['requires', 'swarm', 'deadlineMs', 'delayMs', ...queuedFields, 'queue', ...clientOptions]);
+/** The fields of a task besides its type, payload and id. */
+export const optionalFields: ReadonlySet<string> = new Set([
+  'requires',
+  'swarm',
+  'deadlineMs',
+  'delayMs',
+  ...queuedFields,
+  'queue',
+  ...clientOptions,
+]);
 const taskFields = ['type', 'payload', 'id', ...optionalFields];
 const callFields = ['idempotencyKey', 'signal', 'timeoutMs', 'cell'];
 const writeFields = ['ifVersion', 'ifHeld', ...callFields];

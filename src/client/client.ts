@@ -20,7 +20,7 @@ import { sourceCalls } from './calls/sources.ts';
 import { stepCalls } from './calls/steps.ts';
 import { swarmCalls } from './calls/swarms.ts';
 import { taskCalls } from './calls/tasks.ts';
-import { type TypedTasks, typedTasks } from './calls/typed-tasks.ts';
+import { type TypedTasks, typedTasks } from './typed-tasks.ts';
 import { voteCalls } from './calls/votes.ts';
 import { clientAccessOf } from './contexts/client-access.ts';
 import { checkOptions, withKnownOptions } from './known-options.ts';

@@ -14,7 +14,14 @@ export type { SecretRequest } from './calls/sealing.ts';
 export type { MailboxRecord, MessageRecord, NewMessage } from './calls/messages.ts';
 export type { ReservationAnswer, ReservationRecord, ReservationRequest } from './calls/reservations.ts';
 export type * from './types.ts';
-export { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask, WorkerUnavailableError } from './worker/handler.ts';
+export {
+  FatalTaskError,
+  type TaskContext,
+  TaskFailedError,
+  type TaskHandler,
+  type WorkerTask,
+  WorkerUnavailableError,
+} from './worker/handler.ts';
 export type { BatchRecord, ChangedRows, RowRecord } from './calls/batches.ts';
 export type { EndRecord, EndSummary, HistoryFilter, HistoryQuery, HistorySettings, HistoryStatsRecord, TaskPast } from './calls/history.ts';
 export type { GroupRecord } from './calls/groups.ts';
@@ -31,7 +38,7 @@ export type { TaskState } from '../tasks/task.ts';
 export type { DecideOptions, VoteSubmission } from './calls/vote-types.ts';
 export type { TaskUpdate } from './calls/follow.ts';
 export type { TaskSteps } from './calls/steps.ts';
-export type { TypedTasks } from './calls/typed-tasks.ts';
-export { defineTask, type StandardSchema, type TaskDefinition } from './task-definition.ts';
+export type { TypedTasks } from './typed-tasks.ts';
+export { defineTask, type StandardSchema, type TaskDefinition, type TaskTerms } from './task-definition.ts';
 export type * from './worker/step-context.ts';
 export type { VoteDecision } from '../verify/document.ts';

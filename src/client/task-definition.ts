@@ -1,6 +1,7 @@
 import { failure, QuorateError } from '../core/errors.ts';
-import { jsonOf } from './arguments.ts';
+import { jsonOf, optionalFields } from './arguments.ts';
 import { checkOptions } from './known-options.ts';
+import type { TaskSubmission } from './types.ts';
 
 interface SchemaIssue {
   readonly message: string;
@@ -17,22 +18,46 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   };
 }
 
-/** A type of tasks. The submitter gives `Given`, which the handler gets as `Payload`. Its `Returned` is `Result`. */
-export interface TaskDefinition<Given = unknown, Payload = Given, Returned = unknown, Result = Returned> {
+/** The options of a submission. */
+export type TaskTerms = Omit<TaskSubmission, 'type' | 'payload'>;
+
+const defaultTerms: Readonly<Record<string, true>> = Object.fromEntries([...optionalFields].map((name) => [name, true]));
+
+export const taskTerms: Readonly<Record<string, true>> = { id: true, ...defaultTerms };
+
+/**
+ * A type of tasks. The submitter gives `Given`, which the handler gets as `Payload`. Its `Returned` is `Result`. Its
+ * other fields, such as `requires`, are the defaults of each submission.
+ */
+export interface TaskDefinition<Given = unknown, Payload = Given, Returned = unknown, Result = Returned> extends Omit<TaskTerms, 'id'> {
   readonly type: string;
   readonly payload?: StandardSchema<Given, Payload> | undefined;
   readonly result?: StandardSchema<Returned, Result> | undefined;
 }
 
-/** Describes a type of tasks for `worker.onTask` and `client.task`, which check its payloads and results. */
+/** Describes a type of tasks. `worker.onTask`, `ctx.call` and `client.task` check its payloads and results. */
 export function defineTask<Given = unknown, Payload = Given, Returned = unknown, Result = Returned>(
   definition: TaskDefinition<Given, Payload, Returned, Result>,
 ): TaskDefinition<Given, Payload, Returned, Result> {
-  checkOptions('defineTask', definition, { type: true, payload: true, result: true });
+  checkOptions<unknown>('defineTask', definition, { type: true, payload: true, result: true, ...defaultTerms });
   const isSchema = (schema: StandardSchema | undefined): boolean =>
     schema === undefined || typeof schema?.['~standard']?.validate === 'function';
   if (typeof definition?.type === 'string' && isSchema(definition.payload) && isSchema(definition.result)) return definition;
   throw new QuorateError(failure('invalid_argument', 'defineTask takes a type, and Standard Schemas as payload and result'));
+}
+
+/** A submission whose type may be a definition. */
+export type DefinedSubmission = TaskSubmission | (TaskTerms & { readonly type: TaskDefinition; readonly payload?: unknown });
+
+/** Also true for anything else that a program without types may pass. The check of the submission refuses that. */
+const isPlain = (task: DefinedSubmission): task is TaskSubmission => typeof task?.type !== 'object' || task.type === null;
+
+/** The plain submission. An option that is absent or undefined has its default. */
+export function withDefaults(task: DefinedSubmission): TaskSubmission {
+  if (isPlain(task)) return task;
+  const { type: definition } = task;
+  const defaults = Object.entries(definition).filter(([name]) => optionalFields.has(name) && Reflect.get(task, name) === undefined);
+  return { ...task, ...Object.fromEntries(defaults), type: definition.type };
 }
 
 const maxIssues = 10;

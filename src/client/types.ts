@@ -265,6 +265,8 @@ export interface TaskRecord extends Pick<TaskSubmission, ClientOption> {
   }[];
   /** The task that has spawned it. */
   readonly parent?: string | undefined;
+  /** The name of the `ctx.call` that has made it. */
+  readonly call?: string | undefined;
   /** The tasks that run its `race`, and the one whose result it has. */
   readonly runners?: readonly string[] | undefined;
   readonly winner?: string | undefined;

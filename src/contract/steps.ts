@@ -6,7 +6,7 @@ import { answerParts } from './answers/parts.ts';
 import { requestParts } from './requests/parts.ts';
 import { amountsBody, completeBody, taskBody, taskParams } from './requests/tasks.ts';
 
-const { stepName: name, index, whole, count, consistency } = requestParts;
+const { stepName: name, index, whole, count, consistency, duration } = requestParts;
 const { text, named } = answerParts;
 
 const holder = completeBody.pick({ fence: true, usage: true });
@@ -19,6 +19,8 @@ const names = z.array(name).min(1).max(stepLimits.awaitedNames);
 export const stepsQuery = z.strictObject({
   consistency,
   fence: count(Number.MAX_SAFE_INTEGER).optional().describe('for the holder of the task, which needs the scope work in place of read'),
+  from: count(stepLimits.steps).optional().describe('with fence: leaves out so many leading steps'),
+  wait: duration.optional().describe('with fence: how long to wait for a step after those'),
 });
 
 export const stepBody = holder.extend({
@@ -62,16 +64,36 @@ export const childrenBody = holder.extend({
   seen,
 });
 
-export const waitBody = holder
-  .extend({
-    name,
-    ms: whole(0, maxDelayMs).optional().describe('alone, a sleep; otherwise a timeout, after which the outcome is null'),
-    signals: names.optional().describe('waits for the oldest signal with one of these names'),
-    join: z.union([name, names]).optional().describe('waits for the children of these spawns'),
-    first: z.boolean().default(false).describe('with join: ends with the first child that succeeds, and cancels the others'),
-  })
-  .refine(({ signals, join }) => signals === undefined || join === undefined, { path: ['join'], error: "can't go with signals" })
-  .refine(({ first, join }) => !first || join !== undefined, { path: ['first'], error: 'needs join' });
+const waitFields = z.strictObject({
+  name,
+  ms: whole(0, maxDelayMs).optional().describe('alone, a sleep; otherwise a timeout, after which the outcome is null'),
+  signals: names.optional().describe('waits for the oldest signal with one of these names'),
+  join: z.union([name, names]).optional().describe('waits for the children of these spawns'),
+  first: z.boolean().default(false).describe('with join: ends with the first child that succeeds, and cancels the others'),
+});
+
+export type WaitFields = z.infer<typeof waitFields>;
+
+function checkWait({ signals, join, first }: WaitFields, context: z.RefinementCtx): void {
+  if (signals !== undefined && join !== undefined) context.addIssue({ code: 'custom', path: ['join'], message: "can't go with signals" });
+  if (first && join === undefined) context.addIssue({ code: 'custom', path: ['first'], message: 'needs join' });
+}
+
+export const waitBody = holder.extend(waitFields.shape).superRefine(checkWait);
+
+const waitOrCall = waitFields
+  .extend({ call: taskBody.optional().describe('submits this child, and waits for its end'), seen })
+  .superRefine(checkWait)
+  .refine(({ call, ms, signals, join }) => call === undefined || (ms ?? signals ?? join) === undefined, {
+    path: ['call'],
+    error: "can't go with ms, signals or join",
+  });
+
+export const waitsBody = holder.extend({ waits: z.array(waitOrCall).min(1).max(stepLimits.waitsAtOnce) });
+
+export const suspendBody = holder.extend({
+  steps: whole(0, stepLimits.steps).describe('how many saved steps the holder has read; if there are more, the task is pending at once'),
+});
 
 export const signalParams = taskParams.extend({ name });
 export const signalBody = z.strictObject({ value }).optional();

@@ -194,4 +194,6 @@ export const versionWith = {
   unreportedUnits: 10,
   /** The log has the votes of idempotency keys, approvals and handlers, and their certificates. */
   loggedVotes: 10,
+  /** A task has any number of open waits, also while an agent holds it. A call is a child and a wait in one. */
+  combinedWaits: 10,
 } as const;

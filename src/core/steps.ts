@@ -27,11 +27,19 @@ export const withoutBuiltIn = (names: readonly string[]): string[] =>
  * A `run` has a value of the handler, a `spawn` the ids of its children, and a `cleanup` the id of its clean-up task.
  * The others are waits that have ended.
  */
-export const stepKinds = ['run', 'spawn', 'sleep', 'signal', 'join', 'cleanup'] as const;
+export const stepKinds = ['run', 'spawn', 'sleep', 'signal', 'join', 'cleanup', 'call'] as const;
 export type StepKind = (typeof stepKinds)[number];
+
+/** A `race` is a join that ends with the first success. */
+export const waitKinds = ['sleep', 'signal', 'join', 'race', 'call'] as const;
+export type WaitKind = (typeof waitKinds)[number];
+
+/** The kind of the step that a wait becomes. */
+export const stepKindOf = (kind: WaitKind): StepKind => (kind === 'race' ? 'join' : kind);
 
 /** Lengths count UTF-16 code units. */
 export const stepLimits = {
+  /** Saved steps and open waits together. */
   steps: 1000,
   nameLength: 256,
   attempts: 1000,
@@ -44,6 +52,7 @@ export const stepLimits = {
   signalLength: 64 * 1024,
   /** Signals or spawns that one wait names. */
   awaitedNames: 64,
+  waitsAtOnce: 256,
   childrenAtOnce: 256,
   children: 1000,
   levels: 8,

@@ -12,7 +12,7 @@ import type { CommandResult } from '../state/results.ts';
 import type { HandedTask, ClaimRequest } from '../replica/work/claims.ts';
 import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
 import type { ClusterState } from '../state/state.ts';
-import { isTerminal, type Task } from '../tasks/task.ts';
+import { isHeld, isTerminal, logbookOf, type Task } from '../tasks/task.ts';
 import { isPeerId } from '../transport/identity.ts';
 import { addressOfGroup, type Delivery, groupAt } from '../wire/broadcast.ts';
 import type { OutputPiece } from '../wire/output.ts';
@@ -607,6 +607,14 @@ export class LocalService implements NodeService {
   waitForMessage(agent: AgentId, waitMs: number, signal?: Interruption, as?: Freshness): Promise<void> {
     const isOver = (): boolean => this.state().registry.get(agent) === undefined || this.state().messages.unreadOf(agent).length > 0;
     return this.#waits.until(`mailbox ${agent}`, isOver, waitMs, signal, as);
+  }
+
+  waitForSteps(task: TaskId, count: number, waitMs: number, signal?: Interruption): Promise<void> {
+    const hasNews = (): boolean => {
+      const found = this.#replica.state.tasks.get(task);
+      return found === undefined || !isHeld(found.state) || logbookOf(found).steps.length > count;
+    };
+    return this.#waits.until(`task ${task}`, hasNews, waitMs, signal);
   }
 
   watchTask(task: TaskId, look: (isCutOff: boolean) => void): () => void {

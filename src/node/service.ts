@@ -531,6 +531,8 @@ export interface NodeService {
   waitForTask(task: TaskId, waitMs: number, signal?: Interruption, as?: Freshness): Promise<Task | undefined>;
   /** Resolves when the agent has an unread message or is not registered, or after `waitMs`. */
   waitForMessage(agent: AgentId, waitMs: number, signal?: Interruption, as?: Freshness): Promise<void>;
+  /** Resolves when the task has more saved steps than `count`, when no agent holds it, or after `waitMs`. */
+  waitForSteps(task: TaskId, count: number, waitMs: number, signal?: Interruption): Promise<void>;
   /** See `Waits.watchTask`. */
   watchTask(task: TaskId, look: (isCutOff: boolean) => void): () => void;
   /** Resolves when the queue may have room for so many tasks, or after `waitMs`. */

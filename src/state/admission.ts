@@ -24,9 +24,11 @@ import type { Submission } from './work-fields.ts';
 type Numbered = Submission & { readonly row?: number };
 
 /** Makes new tasks the children of one, whose place in the queue they get. */
-interface Parentage {
+export interface Parentage {
   readonly link: ParentLink;
   readonly turnTs: number;
+  /** The name of each child's call. */
+  readonly calls?: ReadonlyMap<TaskId, string>;
 }
 
 type Routing = Pick<ApplyContext, 'queues' | 'rules' | 'tasks'>;
@@ -136,8 +138,8 @@ function plan(context: ApplyContext, submissions: readonly Numbered[], parentage
   return runs.length === 0 ? runs : (lackOfRoom(context, runs) ?? lackOfEdges(context, runs) ?? lackInQueues(context, runs) ?? runs);
 }
 
-function asChild(task: StoredTask, { link, turnTs }: Parentage): StoredTask {
-  const extras = { ...task.extras, parent: link };
+function asChild(task: StoredTask, { link, turnTs, calls }: Parentage): StoredTask {
+  const extras = { ...task.extras, parent: calls === undefined ? link : { ...link, call: calls.get(task.id) } };
   const notBeforeTs = task.notBeforeTs > task.createdTs ? task.notBeforeTs : turnTs;
   return task.with({ extras, signature: signatureWith(task, extras), notBeforeTs });
 }

@@ -21,6 +21,8 @@ import { signalTask } from './commands/signal-task.ts';
 import { spawnTasks } from './commands/spawn-tasks.ts';
 import { steerBatch } from './commands/steer-batch.ts';
 import { submitRows } from './commands/submit-rows.ts';
+import { openWaits } from './commands/open-waits.ts';
+import { suspendTask } from './commands/suspend-task.ts';
 import { waitTask } from './commands/wait-task.ts';
 import { extendAttempts } from './commands/extend-attempts.ts';
 import { wakeAgent } from './commands/wake-agent.ts';
@@ -136,6 +138,8 @@ const types = [
   saveCheckpoint,
   spawnTasks,
   waitTask,
+  openWaits,
+  suspendTask,
   signalTask,
   putTaskBudget,
   pickAnswer,

@@ -40,7 +40,7 @@ function addRunners(context: ApplyContext, race: StoredTask, capabilities: reado
   }
   const runners = [...earlier, ...submissions.map(({ task }) => task)];
   const wait: OpenWait = { name, kind: 'race', names: [name], fence: 0, startedTs: context.ts, untilTs: undefined };
-  const logbook = amended(logbookOf(race), { wait, children: runners.map((id) => ({ id, spawn: name })) });
+  const logbook = amended(logbookOf(race), { waits: [wait], isSuspended: true, children: runners.map((id) => ({ id, spawn: name })) });
   become(context, race, 'blocked', { extras: { ...race.extras, logbook, runners } }, 'racing');
 }
 

@@ -1,4 +1,4 @@
-import { amended } from '../tasks/logbook.ts';
+import { withoutWaits } from '../tasks/logbook.ts';
 import { passedOn } from '../tasks/passing.ts';
 import { rowOf } from '../tasks/rows.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
@@ -19,10 +19,10 @@ export function revivalOf(ended: StoredTask, was: FailedState): Revival {
   return { ...end, ...termsOf(task), task: id, options: { ...optionsOf(extras), batch: extras.batch, source: extras.source } };
 }
 
-/** A race brings no logbook, because it gets new runners. The record of an end still has the wait that it has ended. */
+/** A race brings no logbook, because it gets new runners. The record of an end still has the task's last waits. */
 export const progressOfRow = (ended: StoredTask): RowProgress => ({
   firstIndex: firstIndexOf(ended),
-  logbook: ended.extras?.race === undefined ? ended.extras?.logbook && amended(ended.extras.logbook, { wait: undefined }) : undefined,
+  logbook: ended.extras?.race === undefined ? ended.extras?.logbook && withoutWaits(ended.extras.logbook) : undefined,
   charged: ended.extras?.charged,
   otherUsage: costOfRow(ended),
 });

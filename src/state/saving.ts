@@ -1,7 +1,7 @@
 import { stepLimits, stepsCapability } from '../core/steps.ts';
 import { hasRoomForSteps } from '../tasks/children.ts';
 import { isOverBudget } from '../tasks/gates/all.ts';
-import type { Logbook, SavedStep } from '../tasks/logbook.ts';
+import { type Logbook, type OpenWait, type SavedStep, waitNamed } from '../tasks/logbook.ts';
 import { ownNeedsOf, passedOn } from '../tasks/passing.ts';
 import { signatureOf, signatureWith } from '../tasks/signature.ts';
 import type { StoredTask } from '../tasks/stored-task.ts';
@@ -44,7 +44,7 @@ export function writableTask(context: ApplyContext, held: Holding): StoredTask |
 /** Why the task can't have this logbook, in which `what` is new. An open wait counts as its step. */
 export function lackInLogbook(context: ApplyContext, task: StoredTask, next: Logbook, what: string): CommandOutcome | undefined {
   const growth = next.length - logbookOf(task).length;
-  if (next.steps.length + next.retries.length + Number(next.wait !== undefined) > stepLimits.steps)
+  if (next.steps.length + next.retries.length + next.waits.length > stepLimits.steps)
     return refused('too_large', `${what} exceeds the limit of ${stepLimits.steps} steps; use a checkpoint, or spawn a detached successor`);
   if (growth <= 0) return undefined;
   if (next.length > stepLimits.length)
@@ -52,7 +52,13 @@ export function lackInLogbook(context: ApplyContext, task: StoredTask, next: Log
   return hasRoomForSteps(context, growth) ? undefined : refused('overloaded', 'the steps of unfinished tasks fill the room they have');
 }
 
-export const stepConflict = ({ name, kind }: SavedStep): CommandOutcome =>
+/** Why the task can't have this logbook, whose newest step has this name. */
+export function obstacleToStep(context: ApplyContext, task: StoredTask, next: Logbook, name: string): CommandOutcome | undefined {
+  const wait = waitNamed(next, name);
+  return wait === undefined ? lackInLogbook(context, task, next, `step ${name}`) : stepConflict(wait);
+}
+
+export const stepConflict = ({ name, kind }: SavedStep | OpenWait): CommandOutcome =>
   refused('step_conflict', `step ${name} is already saved, as a ${kind} with another content; give each step a name of its own`);
 
 /** The extras of a task that has come a step further. Its earlier failures and losses no longer count against it. */

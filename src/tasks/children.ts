@@ -1,9 +1,10 @@
 import { stepLimits } from '../core/steps.ts';
-import { amended, type SpawnedChild } from './logbook.ts';
+import { type SpawnedChild, withChildEnd } from './logbook.ts';
 import { surplusDeadText } from './retention.ts';
 import type { StoredTask } from './stored-task.ts';
 import type { TaskApplyContext } from './task-apply-context.ts';
 import { byCreation, firstIndexOf, owningBatchOf, type Dismissal, isTerminal, logbookOf, type ParentLink, type Task } from './task.ts';
+import { openCallOf } from './wait-ends.ts';
 
 // How the ends of parents and children reach each other.
 
@@ -63,13 +64,16 @@ export function tellParent(context: TaskApplyContext, child: StoredTask): Stored
   const parent = parentOf(context, child);
   if (parent === undefined) return undefined;
   const logbook = logbookOf(parent);
-  if (!logbook.children.some((each) => each.id === id) || logbook.ends.some((each) => each.id === id)) return undefined;
+  const isNews =
+    openCallOf(logbook, id) !== undefined ||
+    (logbook.children.some((each) => each.id === id) && !logbook.ends.some((each) => each.id === id));
+  if (!isNews) return undefined;
   const error = errorOfEnd(child);
   const { length } = result ?? error ?? '';
   // Half of the room stays for the parent's own steps.
   const fits = logbook.length + length <= stepLimits.length / 2 && hasRoomForSteps(context, length);
   const agent = parent.extras?.agree === undefined ? undefined : child.agent;
   const end = fits ? { id, state, result, error, agent } : { id, state, result: undefined, error: undefined, agent };
-  context.tasks.move(parent, { extras: { ...parent.extras, logbook: amended(logbook, { ends: [...logbook.ends, end] }) } });
+  context.tasks.move(parent, { extras: { ...parent.extras, logbook: withChildEnd(logbook, end) } });
   return parent;
 }

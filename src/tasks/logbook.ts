@@ -1,5 +1,5 @@
 import type { AgentId, TaskId } from '../core/ids.ts';
-import { type StepKind, stepLimits, withdrawalOf } from '../core/steps.ts';
+import { type StepKind, stepKindOf, type WaitKind, withdrawalOf } from '../core/steps.ts';
 
 export interface SavedStep {
   readonly name: string;
@@ -42,17 +42,28 @@ export interface UnreadSignal {
   readonly ts: number;
 }
 
-/** `names` are those of signals, or of spawns. A `race` is a join that ends with the first success. */
-export interface OpenWait extends Pick<SavedStep, 'name' | 'fence' | 'startedTs'> {
-  readonly kind: 'sleep' | 'signal' | 'join' | 'race';
+export interface OpenWait extends Pick<SavedStep, 'name' | 'fence' | 'startedTs' | 'seen'> {
+  readonly kind: WaitKind;
+  /** Those of its signals or spawns, or the id of the child that it has called. */
   readonly names: readonly string[];
   readonly untilTs: number | undefined;
 }
 
+/** The outcome with which a wait becomes a step. */
+export interface WaitEnd {
+  /** JSON text. */
+  readonly value: string;
+  readonly error?: string | undefined;
+  /** The signal that the wait takes out of the inbox. */
+  readonly signal?: UnreadSignal | undefined;
+}
+
 export interface SpawnedChild {
   readonly id: TaskId;
-  /** The name of the step that made it. */
+  /** The name of the spawn or call that made it. */
   readonly spawn: string;
+  /** Set for a call: its `seen`, which a retry needs even if the call has not ended. */
+  readonly seen?: number | undefined;
 }
 
 /** The first end of a child. The parent has a copy, because the child may be removed or retried. */
@@ -78,7 +89,7 @@ export interface SavedCheckpoint {
 }
 
 /**
- * The durable state from which a task resumes: saved steps, unread signals, children, the open wait and the checkpoint.
+ * The durable state from which a task resumes: saved steps, unread signals, children, open waits and the checkpoint.
  * It is immutable; `amended` returns an updated copy. Lists are in the order of the log.
  */
 export interface Logbook {
@@ -88,13 +99,16 @@ export interface Logbook {
   readonly ends: readonly ChildEnd[];
   readonly retries: readonly StepRetry[];
   readonly cleanUps: readonly CleanUp[];
-  /** Set exactly while the task is blocked by it. */
-  readonly wait: OpenWait | undefined;
+  readonly waits: readonly OpenWait[];
+  /** True while the task is blocked until one of its waits ends. */
+  readonly isSuspended: boolean;
   readonly checkpoint: SavedCheckpoint | undefined;
   /** How often `retry --from` has forgotten steps. */
   readonly rewinds: number;
   /** The length of all its text. Derived. */
   readonly length: number;
+  /** The earliest `untilTs` of its waits. Derived. */
+  readonly dueTs: number;
 }
 
 export const emptyLogbook: Logbook = {
@@ -104,28 +118,63 @@ export const emptyLogbook: Logbook = {
   ends: [],
   retries: [],
   cleanUps: [],
-  wait: undefined,
+  waits: [],
+  isSuspended: false,
   checkpoint: undefined,
   rewinds: 0,
   length: 0,
+  dueTs: Infinity,
 };
 
-export function amended(before: Logbook, changes: Partial<Omit<Logbook, 'length'>>): Logbook {
-  const { steps, inbox, children, ends, retries, cleanUps, wait, checkpoint, rewinds } = { ...before, ...changes };
-  let length = (checkpoint?.value.length ?? 0) + (wait === undefined ? 0 : wait.name.length + wait.names.join('').length);
+export function amended(before: Logbook, changes: Partial<Omit<Logbook, 'length' | 'dueTs'>>): Logbook {
+  const { steps, inbox, children, ends, retries, cleanUps, waits, isSuspended, checkpoint, rewinds } = { ...before, ...changes };
+  let length = checkpoint?.value.length ?? 0;
+  for (const wait of waits) length += waitLength(wait);
   for (const step of steps) length += stepLength(step);
-  for (const { name, value } of inbox) length += name.length + value.length;
+  for (const signal of inbox) length += signalLength(signal);
   for (const { id, spawn } of children) length += id.length + spawn.length;
-  for (const { id, result = '', error = '' } of ends) length += id.length + result.length + error.length;
+  for (const end of ends) length += endLength(end);
   for (const { name, error } of retries) length += name.length + error.length;
   for (const { step, submission } of cleanUps) length += step.length + submission.length;
-  return { steps, inbox, children, ends, retries, cleanUps, wait, checkpoint, rewinds, length };
+  return { steps, inbox, children, ends, retries, cleanUps, waits, isSuspended, checkpoint, rewinds, length, dueTs: dueTsOf(waits) };
 }
+
+/** Like `amended`, but it measures only the new entry. A thousand children may end one after the other. */
+export const withChildEnd = (before: Logbook, end: ChildEnd): Logbook => ({
+  ...before,
+  ends: before.ends.concat(end),
+  length: before.length + endLength(end),
+});
+
+/** The logbook in which an open wait has become the newest step. It measures only what changes. */
+export function withWaitEnded(before: Logbook, wait: OpenWait, { value, error, signal }: WaitEnd, endedTs: number): Logbook {
+  const { name, kind, fence, startedTs, seen, untilTs } = wait;
+  const step: SavedStep = { name, kind: stepKindOf(kind), value, error, fence, startedTs, endedTs, seen };
+  const waits = before.waits.toSpliced(before.waits.indexOf(wait), 1);
+  return {
+    ...before,
+    steps: before.steps.concat(step),
+    inbox: signal === undefined ? before.inbox : before.inbox.filter((each) => each !== signal),
+    waits,
+    isSuspended: false,
+    length: before.length + stepLength(step) - waitLength(wait) - (signal === undefined ? 0 : signalLength(signal)),
+    dueTs: untilTs === before.dueTs ? dueTsOf(waits) : before.dueTs,
+  };
+}
+
+export const withoutWaits = (logbook: Logbook): Logbook => amended(logbook, { waits: [], isSuspended: false });
+
+const dueTsOf = (waits: readonly OpenWait[]): number => waits.reduce((least, { untilTs = Infinity }) => Math.min(least, untilTs), Infinity);
+const waitLength = ({ name, names }: OpenWait): number => names.reduce((sum, { length }) => sum + length, name.length);
+const signalLength = ({ name, value }: UnreadSignal): number => name.length + value.length;
+const endLength = ({ id, result = '', error = '' }: ChildEnd): number => id.length + result.length + error.length;
 
 export const stepLength = ({ name, value, error = '', note = '' }: Pick<SavedStep, 'name' | 'value' | 'error' | 'note'>): number =>
   name.length + value.length + error.length + note.length;
 
 export const stepNamed = ({ steps }: Logbook, name: string): SavedStep | undefined => steps.find((step) => step.name === name);
+
+export const waitNamed = ({ waits }: Logbook, name: string): OpenWait | undefined => waits.find((wait) => wait.name === name);
 
 /** The logbook with only its first `count` steps, and what those have made. Signals that later ones took are gone. */
 export function rewound(logbook: Logbook, count: number): Logbook {
@@ -141,14 +190,14 @@ export function rewound(logbook: Logbook, count: number): Logbook {
 type Ordered = Pick<SavedStep, 'seen' | 'startedTs' | 'endedTs'> & { readonly error?: string | undefined };
 
 /**
- * The failed steps that a retry runs again: those after which no step has begun. A step that began after a failure may
- * be the handler's answer to it, such as a refund, so that failure has to stay.
+ * The failed steps that a retry runs again: those after which no step or call has begun. One that began after a failure
+ * may be the handler's answer to it, such as a refund, so that failure has to stay.
  */
-export function unansweredFailures<Step extends Ordered>(steps: readonly Step[]): readonly Step[] {
+export function unansweredFailures<Step extends Ordered>(steps: readonly Step[], children: readonly SpawnedChild[] = []): readonly Step[] {
   // Without `seen`, only failures that overlap in time count as parallel.
   const seenBy = ({ seen, error, startedTs }: Step, at: number): number =>
     seen ?? (error === undefined ? at : steps.findIndex(({ endedTs }) => endedTs >= startedTs));
-  return steps.slice(Math.max(0, ...steps.map(seenBy))).filter(({ error }) => error !== undefined);
+  return steps.slice(Math.max(0, ...steps.map(seenBy), ...children.map(({ seen = 0 }) => seen))).filter(({ error }) => error !== undefined);
 }
 
 /** The clean-up tasks that the handler has not withdrawn. */
@@ -156,50 +205,4 @@ export function standingCleanUps({ steps, cleanUps }: Logbook): readonly CleanUp
   if (cleanUps.length === 0) return cleanUps;
   const names = new Set(steps.filter(({ kind }) => kind === 'cleanup').map(({ name }) => name));
   return cleanUps.filter(({ step }) => !names.has(withdrawalOf(step)));
-}
-
-/** The children that a wait is for. */
-export const joinedChildren = ({ children }: Logbook, { kind, names }: OpenWait): readonly SpawnedChild[] =>
-  kind === 'join' || kind === 'race' ? children.filter(({ spawn }) => names.includes(spawn)) : [];
-
-/** The logbook with the outcome of its wait as a step; undefined while the wait goes on. After its time it is null. */
-export function afterWait(logbook: Logbook, ts: number): Logbook | undefined {
-  const { wait, steps, inbox } = logbook;
-  if (wait === undefined) return undefined;
-  const { name, kind, names, fence, startedTs, untilTs = Infinity } = wait;
-  const signal = kind === 'signal' ? inbox.find((each) => names.includes(each.name)) : undefined;
-  const met = signal === undefined ? joinText(logbook, wait) : `{"name":${JSON.stringify(signal.name)},"value":${signal.value}}`;
-  if (met === undefined && ts < untilTs) return undefined;
-  const step: SavedStep = {
-    name,
-    kind: kind === 'race' ? 'join' : kind,
-    value: met ?? 'null',
-    error: undefined,
-    fence,
-    startedTs,
-    endedTs: ts,
-  };
-  return amended(logbook, { wait: undefined, steps: [...steps, step], inbox: inbox.filter((each) => each !== signal) });
-}
-
-/** The winner of a race, or else all ends in the order of the children; undefined until it is decided. */
-function joinText(logbook: Logbook, wait: OpenWait): string | undefined {
-  if (wait.kind !== 'join' && wait.kind !== 'race') return undefined;
-  const places = new Map(joinedChildren(logbook, wait).map(({ id }, place) => [id, place]));
-  const ends = logbook.ends.filter(({ id }) => places.has(id));
-  const winner = wait.kind === 'race' ? ends.find(({ state }) => state === 'succeeded') : undefined;
-  if (winner !== undefined) return endsText([winner]);
-  return ends.length < places.size ? undefined : endsText(ends.toSorted((a, b) => (places.get(a.id) ?? 0) - (places.get(b.id) ?? 0)));
-}
-
-/** Results and errors beyond the limit of a value are `omitted`. Readers fill them in (`whole-joins.ts`). */
-function endsText(ends: readonly ChildEnd[]): string {
-  let room: number = stepLimits.valueLength;
-  const texts = ends.map(({ id, state, result, error }) => {
-    const [field, text] = state === 'succeeded' ? ['result', result] : ['error', JSON.stringify(error)];
-    const fits = text !== undefined && text.length <= room;
-    if (fits) room -= text.length;
-    return `{"id":"${id}","state":"${state}",${fits ? `"${field}":${text}` : '"omitted":true'}}`;
-  });
-  return `[${texts.join(',')}]`;
 }

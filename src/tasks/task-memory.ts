@@ -5,6 +5,8 @@ import type { SharedFields, StoredTask } from './stored-task.ts';
 const [taskBytes, extrasBytes, stepBytes] = [950, 450, 130];
 /** The same for an item of a list, for a field of an object, and for the places of a key in `KeyLines`. */
 const [itemBytes, fieldBytes, keyBytes] = [60, 200, 500];
+/** The same for an open wait with a few names. */
+const waitBytes = 800;
 
 /**
  * Approximate memory of tasks, besides the text that the limits count. It errs on the high side, because a node
@@ -34,11 +36,12 @@ function extrasMemory({ queue, extras }: StoredTask): number {
     bytes +=
       extrasBytes +
       fieldBytes *
-        [logbook.steps, logbook.inbox, logbook.children, logbook.ends, logbook.retries, logbook.cleanUps, logbook.wait?.names ?? []].reduce(
+        [logbook.steps, logbook.inbox, logbook.children, logbook.ends, logbook.retries, logbook.cleanUps].reduce(
           (sum, { length }) => sum + length,
           0,
         );
-  if (parent !== undefined) bytes += extrasBytes;
+  bytes += waitBytes * (logbook?.waits.length ?? 0);
+  if (parent !== undefined) bytes += extrasBytes + (parent.call?.length ?? 0);
   if (extras.model !== undefined) bytes += itemBytes + extras.model.length;
   if (race !== undefined) bytes += 2 * fieldBytes * (race.length + (extras.agree ?? 0)) + itemBytes * (extras.agreeOn?.length ?? 0);
   if (budget !== undefined) bytes += 2 * fieldBytes * Object.keys(budget).length;

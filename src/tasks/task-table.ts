@@ -637,11 +637,15 @@ export class TaskTable {
 
   /** When the task's timer is due: its retry, deadline, timeout, wait or dismissal; Infinity if it has none. */
   #timerOf(task: Task): number {
+    if (task.state === 'cancelling') return Infinity;
+    if (task.extras?.dismissal !== undefined) return 0;
+    return Math.min(this.#timerOfState(task), task.extras?.logbook?.dueTs ?? Infinity);
+  }
+
+  #timerOfState(task: Task): number {
     const deadlineTs = task.deadlineTs ?? Infinity;
-    if (task.extras?.dismissal !== undefined && task.state !== 'cancelling') return 0;
     switch (task.state) {
       case 'blocked':
-        return Math.min(deadlineTs, task.extras?.logbook?.wait?.untilTs ?? Infinity);
       case 'pending':
         return deadlineTs;
       case 'retry_wait':

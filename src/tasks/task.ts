@@ -31,6 +31,17 @@ export type FailedState = (typeof failedStates)[number];
 /** True for a task that has ended without success, so that a person may retry it. */
 export const isFailure = (state: TaskState): boolean => isTerminal(state) && state !== 'succeeded';
 
+/** The message for the caller of a task that has failed. Another end than `dead` may have the error of an attempt. */
+export const failureText = ({
+  id,
+  state,
+  error,
+}: {
+  readonly id: string;
+  readonly state: string;
+  readonly error?: string | undefined;
+}): string => (state === 'dead' ? error : undefined) ?? `task ${id} is ${state}`;
+
 /** True for an unfinished task that no agent holds. */
 export const isWaiting = (state: TaskState): boolean => state === 'pending' || state === 'blocked' || state === 'retry_wait';
 
@@ -51,6 +62,8 @@ export interface ParentLink {
   readonly payer: TaskId | undefined;
   /** The batch of which an ancestor is a row. A detached child has none. */
   readonly batch: string | undefined;
+  /** The name of the call that has made it. */
+  readonly call?: string | undefined;
 }
 
 /** Why a parent no longer needs a child. */
@@ -242,7 +255,7 @@ export const isDisputed = ({ state, extras }: Task): boolean =>
   state === 'blocked' &&
   extras?.agree !== undefined &&
   extras.logbook?.ends.length === extras.race?.length &&
-  extras.logbook?.wait === undefined;
+  extras.logbook?.isSuspended !== true;
 
 /** True while an agent holds the task under a lease. */
 export const isHeld = (state: TaskState): boolean => state === 'assigned' || state === 'running' || state === 'cancelling';

@@ -11,7 +11,7 @@ import { queueGates } from './gates/all.ts';
 import { bringsError } from './history-records.ts';
 import { keepEnds, keepRecord, keepsOutcome } from './keeping.ts';
 import { earlierExclusionMs, maxExcluded, maxPurgesPerEnd, maxReturns, maxShortError, releaseCharge } from './limits.ts';
-import { afterWait, amended, joinedChildren } from './logbook.ts';
+import { type Logbook, type OpenWait, type WaitEnd, waitNamed, withoutWaits, withWaitEnded } from './logbook.ts';
 import { staying, unnamed } from './passing.ts';
 import type { Queue } from './queues.ts';
 import { countedStateOf, defeatText, raceOf } from './races.ts';
@@ -39,6 +39,7 @@ import {
   withError,
 } from './task.ts';
 import { checkChildCost, checkRowCost, settleUsage, spentBy } from './usage.ts';
+import { dueEndOf, joinedChildren, overdueWaits, waitsForChild } from './wait-ends.ts';
 
 type Changes = Omit<TaskChanges, 'state' | 'history'>;
 
@@ -105,26 +106,42 @@ function endInFamily(context: TaskApplyContext, task: StoredTask): void {
   if (logbook !== undefined) {
     // The children of a dead task go on, because it may be retried, unless its own parent no longer needs it.
     if (task.state !== 'dead' || task.extras?.dismissal !== undefined) dismiss(context, task, logbook.children, 'parent_ended');
-    const kept = task.state === 'succeeded' ? undefined : amended(logbook, { wait: undefined });
+    const kept = task.state === 'succeeded' ? undefined : withoutWaits(logbook);
     context.tasks.move(task, { extras: { ...task.extras, logbook: kept } });
   }
   const parent = tellParent(context, task);
   if (parent?.extras?.agree !== undefined) compareAnswers(context, parent, parent.extras.agree);
-  else if (parent !== undefined) wakeIfDue(context, parent);
+  else if (parent !== undefined) endDueWaits(context, parent, waitsForChild(logbookOf(parent), task.id));
 }
 
-/** Ends the task's wait if that has its outcome. The task keeps its turn. */
-export function wakeIfDue(context: TaskApplyContext, task: StoredTask): void {
-  const { wait } = logbookOf(task);
-  const logbook = afterWait(logbookOf(task), context.ts);
-  if (wait === undefined || logbook === undefined) return;
-  if (wait.kind === 'race') dismiss(context, task, joinedChildren(logbook, wait), 'race_lost');
+/** Ends the waits whose time is over, and then those of the `concerned` ones that have their outcome. */
+export function endDueWaits(context: TaskApplyContext, task: StoredTask, concerned: readonly OpenWait[] = []): void {
+  const overdue = overdueWaits(logbookOf(task), context.ts).filter((wait) => !concerned.includes(wait));
+  for (const wait of [...overdue, ...concerned]) {
+    const outcome = dueEndOf(logbookOf(task), wait, context.ts);
+    if (outcome !== undefined) endWait(context, task, wait.name, outcome);
+  }
+}
+
+/** Saves the outcome of an open wait as a step, and wakes the task if that is suspended. */
+export function endWait(context: TaskApplyContext, task: StoredTask, name: string, outcome: WaitEnd): void {
+  const before = logbookOf(task);
+  const wait = waitNamed(before, name);
+  if (wait === undefined) return;
+  if (wait.kind === 'race') dismiss(context, task, joinedChildren(before, wait), 'race_lost');
   if (task.extras?.race !== undefined) {
     endRace(context, task);
     return;
   }
-  become(context, task, 'pending', { extras: { ...task.extras, logbook, wokenTs: context.ts } }, 'woken', wait.name);
+  const logbook = withWaitEnded(before, wait, outcome, context.ts);
+  if (before.isSuspended) wake(context, task, logbook);
+  else context.tasks.move(task, { extras: { ...task.extras, logbook } });
   emitStep(context, task);
+}
+
+/** Ends a suspension because of the newest step of this logbook. The task keeps its turn. */
+export function wake(context: TaskApplyContext, task: StoredTask, logbook: Logbook): void {
+  become(context, task, 'pending', { extras: { ...task.extras, logbook, wokenTs: context.ts } }, 'woken', logbook.steps.at(-1)?.name);
 }
 
 /** Ends a race in the command that has decided it, so its winner is still in the state. */
@@ -155,9 +172,9 @@ export function noteModel({ tasks, batches }: TaskApplyContext, task: StoredTask
 function compareAnswers(context: TaskApplyContext, race: StoredTask, agree: number): void {
   const logbook = logbookOf(race);
   // The race has ended, or can't agree without the runners that a `Tick` is about to add.
-  if (logbook.wait === undefined) return;
+  if (!logbook.isSuspended) return;
   const equal = largestAgreementOf(race);
-  const woken = { extras: { ...race.extras, logbook: amended(logbook, { wait: undefined }) } };
+  const woken = { extras: { ...race.extras, logbook: withoutWaits(logbook) } };
   if (equal.length >= agree) adoptAnswer(context, race, equal, undefined);
   else if (dueCapabilitiesOf(race).length > 0) become(context, race, 'pending', woken, 'needs_runner');
   else if (logbook.ends.length < logbook.children.length) return;

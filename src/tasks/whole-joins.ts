@@ -12,8 +12,8 @@ interface JoinedChild {
 
 /**
  * The saved steps of a task after the first `from`, as a reader gets them. A saved join has only 256 Ki characters of
- * its children's results. This adds up to `maxAdded` more, from the parent's copies or from the children. Workers
- * read the rest one by one.
+ * its children's results, and a call none. This adds up to `maxAdded` more, from the parent's copies or from the
+ * children. Workers read the rest one by one.
  */
 export function* withWholeJoins(
   tables: Pick<TaskApplyContext, 'tasks'>,
@@ -25,17 +25,25 @@ export function* withWholeJoins(
   const copies = new Map(ends.map((end) => [end.id, end]));
   let room = maxAdded;
 
-  function textOf(joined: JoinedChild): string {
-    const outcome = joined.omitted && outcomeText(tables, parent, copies.get(joined.id));
-    if (outcome === undefined || outcome.length > room) return JSON.stringify(joined);
+  /** The field with a child's result or error, or else the mark that it is omitted. */
+  function fieldOf(child: TaskId): string {
+    const outcome = outcomeText(tables, parent, copies.get(child));
+    if (outcome === undefined || outcome.length > room) return '"omitted":true';
     room -= outcome.length;
-    return `{"id":"${joined.id}","state":"${joined.state}",${outcome}}`;
+    return outcome;
   }
 
-  for (const step of steps.slice(from)) {
-    const children: readonly JoinedChild[] = step.kind === 'join' && step.value.includes('"omitted":true') ? JSON.parse(step.value) : [];
-    yield children.length === 0 ? step : { ...step, value: `[${children.map(textOf).join(',')}]` };
+  function valueOf({ kind, value, error }: SavedStep): string {
+    if (kind === 'call' && error === undefined) return `${value.slice(0, -1)},${fieldOf(JSON.parse(value).task)}}`;
+    if (kind !== 'join' || !value.includes('"omitted":true')) return value;
+    const children: readonly JoinedChild[] = JSON.parse(value);
+    const texts = children.map((child) =>
+      child.omitted ? `{"id":"${child.id}","state":"${child.state}",${fieldOf(child.id)}}` : JSON.stringify(child),
+    );
+    return `[${texts.join(',')}]`;
   }
+
+  for (const step of steps.slice(from)) yield { ...step, value: valueOf(step) };
 }
 
 function outcomeText(tables: Pick<TaskApplyContext, 'tasks'>, parent: Task, copy: ChildEnd | undefined): string | undefined {

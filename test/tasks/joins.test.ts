@@ -3,8 +3,9 @@ import { taskId } from '../../src/core/ids.ts';
 import { stepLimits } from '../../src/core/steps.ts';
 import { auditedOf, cellNamesOf, inputRefusal, subjectOf } from '../../src/state/commands.ts';
 import { reasonsOf } from '../../src/tasks/gates/explain.ts';
-import { afterWait, amended, emptyLogbook, type Logbook, rewound, type SavedStep, unansweredFailures } from '../../src/tasks/logbook.ts';
+import { amended, emptyLogbook, type Logbook, rewound, type SavedStep, unansweredFailures } from '../../src/tasks/logbook.ts';
 import { logbookOf } from '../../src/tasks/task.ts';
+import { dueEndOf } from '../../src/tasks/wait-ends.ts';
 import { withWholeJoins } from '../../src/tasks/whole-joins.ts';
 import { StepLog } from '../support/state/step-log.ts';
 import { work } from '../support/state/work-log.ts';
@@ -23,6 +24,7 @@ const step = (name: string, fields: Partial<SavedStep> = {}): SavedStep => ({
 const textOf = (length: number): string => JSON.stringify('x'.repeat(length - 2));
 
 describe('tasks: a logbook', () => {
+  const wait = { name: 'w', kind: 'join', names: ['a', 'b'], fence: 1, startedTs: 0, untilTs: undefined } as const;
   const full: Logbook = amended(emptyLogbook, {
     steps: [step('a', { error: 'no', note: 'n' }), step('b')],
     inbox: [{ name: 'go', value: '1', ts: 0 }],
@@ -39,7 +41,7 @@ describe('tasks: a logbook', () => {
       { step: 'a', submission: '{}', isSubmitted: false },
       { step: 'b', submission: '{}', isSubmitted: false },
     ],
-    wait: { name: 'w', kind: 'join', names: ['a', 'b'], fence: 1, startedTs: 0, untilTs: undefined },
+    waits: [wait],
     checkpoint: { value: '12', fence: 1, seq: 0, steps: 1, stay: false },
   });
 
@@ -63,10 +65,7 @@ describe('tasks: a logbook', () => {
   });
 
   it('joins only the children of the spawns that the wait names', () => {
-    const joined = (...names: string[]): unknown => {
-      const wait = full.wait && { ...full.wait, names };
-      return afterWait(amended(full, { wait, ends: full.ends.slice(0, 1) }), 0)?.steps.at(-1)?.value;
-    };
+    const joined = (...names: string[]): unknown => dueEndOf(amended(full, { ends: full.ends.slice(0, 1) }), { ...wait, names }, 0)?.value;
 
     expect([joined('a'), joined('a', 'b')]).to.deep.equal(['[{"id":"c1","state":"dead","error":"oh"}]', undefined]);
   });

@@ -122,6 +122,8 @@ const ops: readonly Step['op'][] = [
   'SaveCleanUp',
   'SpawnTasks',
   'WaitTask',
+  'OpenWaits',
+  'SuspendTask',
   'SignalTask',
   'PutTaskBudget',
   'PickAnswer',
@@ -541,6 +543,13 @@ function commandOf(step: Step, state: ClusterState): Command {
         names: ['s0'],
         ms: 1000,
       };
+    case 'OpenWaits': {
+      const call = { name: `c${step.small}`, kind: 'call', names: [], ms: undefined, seen: undefined } as const;
+      const waits = [call, { ...call, name: `w${step.small}`, kind: step.bit ? 'sleep' : 'signal', names: ['s0'], ms: 1000 } as const];
+      return { op: step.op, task, fence, usage: undefined, waits, tasks: [submission({ task: taskId(`t${step.small}`) })] };
+    }
+    case 'SuspendTask':
+      return { op: step.op, task, fence, usage: undefined, steps: step.small };
     case 'SignalTask':
       return { op: step.op, task, name: 's0', value: '1' };
     case 'PickAnswer':

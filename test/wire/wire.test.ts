@@ -222,6 +222,8 @@ const commands: readonly Command[] = [
   { op: 'FailStep', task, fence: 1, usage: undefined, name: 'Pay it', attempt: 2, error: 'busy' },
   { op: 'SaveCleanUp', task, fence: 1, usage: undefined, name: 'a', tasks: [], seen: 1 },
   { op: 'SpawnTasks', task, fence: 1, usage: undefined, name: 'a', detached: true, tasks: [] },
+  { op: 'OpenWaits', task, fence: 1, usage: undefined, waits: [{ name: 'a', kind: 'sleep', names: [], ms: 5, seen: 0 }], tasks: [] },
+  { op: 'SuspendTask', task, fence: 1, usage: undefined, steps: 2 },
   { op: 'WaitTask', task, fence: 1, usage: undefined, name: 'a', kind: 'race', names: ['b'], ms: 5 },
   { op: 'SignalTask', task, name: 'a', value: '1' },
   { op: 'PickAnswer', task, runner: taskId('t.claude'), who: 'kim' },

@@ -33,7 +33,7 @@ export function useLogbook({ id, requires }: Task): Read<Logbook | undefined> {
   return useRead(`${hasSteps}`, load, { on: ['task', 'step'], gapMs: 1000 });
 }
 
-/** A lane for each step of these attempts, with those of a spawn's children below it. */
+/** A lane for each step of these attempts, with those of its children below it. */
 export function stepLanes(logbook: Logbook, isWithin: (fence: number) => boolean): readonly Lane[] {
   return logbook.items
     .filter(({ fence }) => isWithin(fence))
@@ -45,10 +45,12 @@ export function stepLanes(logbook: Logbook, isWithin: (fence: number) => boolean
         isCurrent: name === place.value.query['step'],
         bars: [{ fromAt, toAt, tone, about: `step ${name}` }],
       };
-      const children = kind === 'spawn' ? logbook.children.filter(({ spawn }) => spawn === name) : [];
-      return [{ ...step, depth: 1, fromAt, toAt }, ...children.map((child) => childLane(child, logbook.timed.get(child.id), toAt))];
+      return [{ ...step, depth: 1, fromAt, toAt }, ...childLanes(logbook, name, fromAt)];
     });
 }
+
+const childLanes = ({ children, timed }: Logbook, step: string, spawnedAt: string): readonly Lane[] =>
+  children.filter(({ spawn }) => spawn === step).map((child) => childLane(child, timed.get(child.id), spawnedAt));
 
 function childLane({ id, ended = 'unfinished' }: TaskSteps['children'][number], task: Task | undefined, spawnedAt: string): Lane {
   const state = task?.state ?? ended;
@@ -65,12 +67,13 @@ function childLane({ id, ended = 'unfinished' }: TaskSteps['children'][number], 
   };
 }
 
-/** The lane of the wait that has no outcome yet, if there is one. */
-export function waitLanes({ wait }: Logbook, { endedAt: toAt }: Task): readonly Lane[] {
-  if (wait === undefined) return [];
-  const { name, kind, startedAt: fromAt } = wait;
-  const bars = [{ fromAt, toAt, tone: 'warn', about: `open wait ${name}` }];
-  return [{ name: `${name} · ${kind}`, href: linkWith({ fence: undefined, step: name }), isCurrent: false, depth: 1, fromAt, toAt, bars }];
+/** A lane for each wait that has no outcome yet, with that of a call's child below it. */
+export function waitLanes(logbook: Logbook, { endedAt: toAt }: Task): readonly Lane[] {
+  return (logbook.waits ?? []).flatMap(({ name, kind, startedAt: fromAt }): Lane[] => {
+    const bars = [{ fromAt, toAt, tone: 'warn', about: `open wait ${name}` }];
+    const href = linkWith({ fence: undefined, step: name });
+    return [{ name: `${name} · ${kind}`, href, isCurrent: false, depth: 1, fromAt, toAt, bars }, ...childLanes(logbook, name, fromAt)];
+  });
 }
 
 /** Says what the timeline lacks, and shows the value of the step that the address names. */

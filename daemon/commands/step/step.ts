@@ -14,7 +14,7 @@ import { noteTo } from '../../cli/output.ts';
 import { jsonOf, jsonOrText, textOf } from '../../cli/payload.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 import { runStepCommand, type StepCommand } from './step-command.ts';
-import { childSchema, replySchema, type StepCall, StepLink, stdoutOfValue } from '../../../src/executor/steps/step-link.ts';
+import { type ChildBody, childSchema, replySchema, type StepCall, StepLink, stdoutOfValue } from '../../../src/executor/steps/step-link.ts';
 import { drainStdin, hasNoStdin } from './step-stdin.ts';
 
 /** `step`. */
@@ -123,6 +123,18 @@ function addWaits(step: Command, context: Context): void {
 
 function addChildren(step: Command, context: Context): void {
   step
+    .command('call')
+    .description("submit a child, wait for it, and print its result; exit code 1 if it fails; needs the worker's --allow-spawn")
+    .argument('<name>')
+    .argument('<type>', 'or the whole task as JSON with the fields of HTTP, such as requires')
+    .argument('[payload]', 'text or JSON, @file, or - for stdin')
+    .addHelpText('after', example(`quorate step call logs read-logs '{"service": "cart"}'`))
+    .action(async (name: string, type: string, text: string | undefined) => {
+      const task = type.trimStart().startsWith('{') ? onlyChildIn(type, 'call') : { type };
+      const given = text === undefined ? {} : { payload: jsonOrText(await textOf(text, context)) };
+      await printAnswer({ is: 'call', name, task: { ...task, ...given } }, context);
+    });
+  step
     .command('spawn')
     .description("submit children, and print their ids; needs the worker's --allow-spawn")
     .argument('<name>')
@@ -140,8 +152,7 @@ function addChildren(step: Command, context: Context): void {
     .argument('<task>', 'JSON with the fields of HTTP, @file, or - for stdin; null withdraws the task of this name')
     .addHelpText('after', example(`quorate step on-cancel undo '{"type": "unbook", "payload": "B7"}'`))
     .action(async (name: string, text: string) => {
-      const [task, ...others] = text === 'null' ? [null] : childrenIn(await textOf(text, context));
-      if (task === undefined || others.length > 0) throw usageError('on-cancel takes one task', 'call it once for each task');
+      const task = text === 'null' ? null : onlyChildIn(await textOf(text, context), 'on-cancel');
       await askWorker({ is: 'on-cancel', name, task }, context);
     });
   step
@@ -169,12 +180,18 @@ function msOf(time: string): number {
   return ms;
 }
 
-const childrenIn = (text: string): z.infer<typeof childSchema>[] =>
+const childrenIn = (text: string): ChildBody[] =>
   Array.from(jsonItems(text, 'the list of tasks'), ({ place, value }) => {
     const { data } = childSchema.safeParse(jsonOf(value, `task ${place}`));
     if (data === undefined) throw usageError(`task ${place} has no type`, 'write for example {"type": "receipt"}');
     return data;
   });
+
+function onlyChildIn(text: string, verb: string): ChildBody {
+  const [task, other] = childrenIn(text);
+  if (task === undefined || other !== undefined) throw usageError(`${verb} takes one task`, 'call it once for each task');
+  return task;
+}
 
 /** Prints a text as it is, and other values as JSON. */
 async function printAnswer(call: StepCall, context: Context): Promise<void> {

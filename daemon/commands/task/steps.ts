@@ -67,7 +67,14 @@ async function showSteps(id: string, { http, printer, settings }: Session): Prom
   });
 }
 
-function rowsOf({ items, retries = [], wait, signals, saved }: z.infer<typeof stepsSchema>): readonly (readonly string[])[] {
+function rowsOf({
+  items,
+  retries = [],
+  wait: only,
+  waits = only ? [only] : [],
+  signals,
+  saved,
+}: z.infer<typeof stepsSchema>): readonly (readonly string[])[] {
   const rows = items.map(({ name, kind, startedAt, endedAt, value, error }) => [
     name,
     kind,
@@ -76,7 +83,7 @@ function rowsOf({ items, retries = [], wait, signals, saved }: z.infer<typeof st
     error === undefined ? brief(value) : `failed: ${brief(error)}`,
   ]);
   for (const { name, attempts, error } of retries) rows.push([name, 'run', '', '', `attempt ${attempts} failed: ${brief(error)}`]);
-  if (wait !== undefined) {
+  for (const wait of waits) {
     const terms = ['waits', wait.names.length > 0 && `for ${wait.names.join(', ')}`, wait.until && `until ${wait.until}`];
     rows.push([wait.name, wait.kind, wait.startedAt, '', terms.filter(Boolean).join(' ')]);
   }

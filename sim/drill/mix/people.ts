@@ -12,10 +12,10 @@ const hasSteps = (task: Task): boolean => logbookOf(task).steps.length > 0;
 /** The orders of people: the feature of each, its share, the tasks that suit it, and the order itself. */
 const orders: readonly (readonly [Feature, number, (task: Task) => boolean, (mix: Mix, task: Task) => void])[] = [
   ['cancellations', 2, ({ state }) => !isTerminal(state), cancel],
-  ['cancellations', 1, (task) => logbookOf(task).wait !== undefined, cancel],
+  ['cancellations', 1, (task) => logbookOf(task).isSuspended, cancel],
   ['retries', 5, ({ state }) => isFailure(state), retry],
   ['rewinds', 2, (task) => isWaiting(task.state) && hasSteps(task), rewind],
-  ['waits', 3, (task) => logbookOf(task).wait?.kind === 'signal' || task.state === 'running', signal],
+  ['waits', 3, (task) => logbookOf(task).waits[0]?.kind === 'signal' || task.state === 'running', signal],
   ['task budgets', 3, ({ extras }) => extras?.charged !== undefined, changeBudget],
   [
     'approvals',
@@ -77,7 +77,7 @@ function cancel(mix: Mix, task: Task): void {
 
 /** Signals come early, late, and just with the timeout. */
 function signal(mix: Mix, task: Task): void {
-  mix.ts = Math.max(mix.ts, mix.maybe(2, logbookOf(task).wait?.untilTs) ?? 0);
+  mix.ts = Math.max(mix.ts, mix.maybe(2, logbookOf(task).waits[0]?.untilTs) ?? 0);
   mix.send({ op: 'SignalTask', task: task.id, name: mix.pick(signals), value: `${mix.state.index}` });
 }
 

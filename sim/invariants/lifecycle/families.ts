@@ -68,7 +68,7 @@ export function joinsShowOutcomes(taskModel: TaskModel): WorkInvariant {
   return {
     name: 'joins-show-outcomes',
     afterEvent({ stepModel }, event) {
-      const stepState = event.kind === 'task' && event.reason === 'woken' ? stepModel.of(event.task) : undefined;
+      const stepState = event.kind === 'step' ? stepModel.of(event.task) : undefined;
       const step = stepState?.steps.at(-1);
       if (stepState !== undefined && step?.kind === 'join' && step.value !== 'null')
         ends.set(step, new Map(stepState.children.map((child) => [child.id, taskModel.firstEndOf(child)])));

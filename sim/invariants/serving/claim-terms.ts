@@ -12,12 +12,13 @@ export function isTrueTo(task: Task, handed: HandedTask, { queues, ts }: Cluster
   const hasBudget = queues.get(task.queue)?.settings.budget !== undefined;
   const isLast = task.attempt - (task.extras?.attemptsBefore ?? 0) === task.maxAttempts;
   const { deadlineMs = Infinity, queue = defaultQueue } = handed;
+  const { steps = [], retries = [], waits = [] } = task.extras?.logbook ?? {};
   const leftMs = Math.max(0, (task.deadlineTs ?? Infinity) - ts);
   return (
     (['type', 'payload', 'attempt', 'fence', 'leaseMs'] as const).every((field) => handed[field] === task[field]) &&
     (['correlation', 'traceparent', 'tracestate', 'baggage'] as const).every((field) => handed[field] === task.extras?.[field]) &&
     queue === task.queue &&
-    (handed.steps ?? 0) === (task.extras?.logbook?.steps.length ?? 0) + (task.extras?.logbook?.retries.length ?? 0) &&
+    (handed.steps ?? 0) === steps.length + retries.length + waits.length &&
     handed.mustBegin === (task.extras?.attemptTimeoutMs !== undefined || hasBudget || isLast || wasLost(task)) &&
     // The log's time may have stood still.
     (leftMs === Infinity ? deadlineMs === leftMs : deadlineMs >= 0 && deadlineMs <= leftMs)

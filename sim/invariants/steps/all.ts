@@ -32,9 +32,19 @@ export class StepsHold implements Invariant {
     if (result.ok && result.value.kind === 'saved' && own?.isOverBudget === true)
       hold(result.value.next !== 'continue', 'within-task-budget', () => `${own.id} is told to go on beyond its budget`);
     this.#touched.add(own).add(own?.payer);
-    const events = effects.filter((event) => event.kind === 'task');
+    const events = effects.filter((event) => event.kind === 'task' || event.kind === 'step');
     for (const event of events) {
       const before = stepModel.of(event.task);
+      if (event.kind === 'step') {
+        const wait = before?.waits.find(({ name }) => name === event.name);
+        if (before !== undefined && wait !== undefined) for (const rule of stepRules) rule.onWaitEnd?.(before, wait, event.ts, command);
+        stepModel.onStep(event);
+        this.#touched.add(before);
+        continue;
+      }
+      // A call that opens again retries its child.
+      if (event.reason === 'retried' && command.op === 'OpenWaits')
+        stepModel.onCommand({ op: 'RetryTask', task: event.task }, state, (task) => state.tasks.get(task));
       if (before !== undefined) for (const rule of stepRules) rule.onEvent?.(before, event, state);
       const isOwed = stepModel.owed.has(event.task);
       const stepState = stepModel.onEvent(event, command);
@@ -44,7 +54,7 @@ export class StepsHold implements Invariant {
       this.#touched.add(stepState).add(stepState.link?.parent);
     }
     if (command.op === 'Tick')
-      for (const stepState of stepModel.live) if ((stepState.wait ?? stepState.dismissal) !== undefined) this.#touched.add(stepState);
+      for (const stepState of stepModel.live) if ((stepState.waits[0] ?? stepState.dismissal) !== undefined) this.#touched.add(stepState);
     for (const [id, { parent }] of stepModel.owed) {
       const isNext = state.nextDueTs() === 0 && state.tasks.get(parent.id) !== undefined && !(command.op === 'Tick' && events.length === 0);
       hold(isNext, 'clean-ups-run-once', () => `no Tick submits the clean-up task ${id} of ${parent.id}`);

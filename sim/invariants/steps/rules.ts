@@ -1,5 +1,6 @@
 import { stepKeyOf, stepsCapability } from '../../../src/core/steps.ts';
 import { claimed } from '../../../src/replica/work/claims.ts';
+import type { Command } from '../../../src/state/commands.ts';
 import type { CommandResult } from '../../../src/state/results.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import type { Logbook } from '../../../src/tasks/logbook.ts';
@@ -14,6 +15,7 @@ import {
   stepNameOf,
   stepOf,
   type TaskEvent,
+  type Wait,
   type Write,
 } from '../../model/step-model.ts';
 
@@ -23,6 +25,8 @@ export interface StepRule {
   onWrite?(stepState: StepState, write: Write, result: CommandResult, state: ClusterState): void;
   /** The model has all earlier events. */
   onEvent?(stepState: StepState, event: TaskEvent, state: ClusterState): void;
+  /** The model has all earlier events, so the wait is still open in it. */
+  onWaitEnd?(stepState: StepState, wait: Wait, ts: number, command: Command): void;
   /** Compares the model with the state, after a command. `isIdle`: that was a `Tick` which found no task due. */
   onState?(stepState: StepState, task: Task, state: ClusterState, isIdle: boolean): void;
 }
@@ -37,19 +41,24 @@ function sameSteps(invariant: string, { id, steps }: StepState, logbook: Logbook
   for (const [at, step] of steps.entries()) {
     if (!isChosen(step)) continue;
     const { name, kind, value = '', error } = logbook.steps[at] ?? {};
-    const found = [name, kind, kind === 'join' ? endsText(JSON.parse(value)) : value, error];
+    const found = [
+      name,
+      kind,
+      kind === 'join' ? endsText(JSON.parse(value)) : value,
+      kind === 'call' && error !== undefined ? JSON.parse(value).state : error,
+    ];
     same(invariant, `step ${step.name} of ${id}`, found, [step.name, step.kind, step.value, step.error]);
   }
 }
 
-const isRace = ({ write }: SavedStep): boolean => write.op === 'WaitTask' && write.kind === 'race';
+const isRace = ({ wait }: SavedStep): boolean => wait?.kind === 'race';
 
 /** True for a command that comes again, as after a lost answer. */
 export function isRepeat(stepState: StepState, write: Write): boolean {
   if (!makesStep(write)) return false;
   const known = stepState.steps.find(({ name }) => name === stepNameOf(write));
   if (write.op === 'WaitTask')
-    return [known?.write, stepState.wait].some(
+    return [known?.write, ...stepState.waits.map((wait) => wait.write)].some(
       (first) => first?.op === write.op && first.name === write.name && first.fence === write.fence,
     );
   const { kind, value, error } = stepOf(write);
@@ -70,7 +79,8 @@ const stepsAreFenced: StepRule = {
       'steps-are-fenced',
       () => `${write.op} has fence ${write.fence}, and ${id} is ${last.state} under ${last.fence}`,
     );
-    const known = steps.find(({ name }) => makesStep(write) && name === stepNameOf(write));
+    // `WaitTask` may name a wait that `OpenWaits` has opened.
+    const known = steps.find((step) => makesStep(write) && step.name === stepNameOf(write) && step.write.op !== 'OpenWaits');
     hold(known === undefined, 'steps-are-fenced', () => `step ${known?.name} of ${id} is acknowledged with two contents`);
   },
   onState(stepState, task) {
@@ -97,34 +107,55 @@ const holdersReadAllSteps: StepRule = {
   },
 };
 
-/** Each wait has one outcome, which the order of the log decides. Each signal ends at most one wait, or is kept. */
+/** Each wait has one outcome, which the order of the log decides. A signal ends the newest wait for it, or is kept. */
 const oneOutcomePerWait: StepRule = {
-  onEvent(stepState, { state, reason, ts }) {
-    const { id, wait } = stepState;
-    if (reason !== 'woken' && (wait === undefined || state !== 'pending')) return;
-    const isMet = reason === 'woken' && wait !== undefined && (stepState.outcome !== undefined || ts >= wait.untilTs);
-    hold(isMet, 'one-outcome-per-wait', () => `${id} goes on (${reason}), although it has no wait with an outcome`);
+  onEvent({ id, isSuspended }, { state, reason }) {
+    hold((isSuspended && state === 'pending') === (reason === 'woken'), 'one-outcome-per-wait', () => `${id} is ${state} (${reason})`);
+  },
+  onWaitEnd(stepState, wait, ts, command) {
+    const { id, waits } = stepState;
+    const isMet = stepState.outcomeOf(wait) !== undefined || ts >= wait.untilTs;
+    hold(isMet, 'one-outcome-per-wait', () => `the wait ${wait.name} of ${id} ends, although it has no outcome`);
+    if (command.op !== 'SignalTask' || stepState.signalFor(wait) === undefined) return;
+    const newest = waits.findLast((each) => stepState.signalFor(each) !== undefined);
+    hold(newest === wait, 'one-outcome-per-wait', () => `the wait ${wait.name} of ${id} takes the signal of ${newest?.name}`);
   },
   onState(stepState, task) {
     // No handler has asked for the wait of a race. `racesEndRightly` checks it.
     if (stepState.runners.length > 0) return;
     const logbook = logbookOf(task);
-    const summaryOf = ({ wait, inbox }: StepState | Logbook) => ({
-      wait: wait?.name,
+    const summaryOf = ({ waits, isSuspended, inbox }: StepState | Logbook) => ({
+      waits: waits.map(({ name }) => name),
+      isSuspended,
       inbox: inbox.map(({ name, value }) => [name, value]),
     });
     same('one-outcome-per-wait', stepState.id, summaryOf(logbook), summaryOf(stepState));
-    sameSteps('one-outcome-per-wait', stepState, logbook, (step) => step.write.op === 'WaitTask' && !isRace(step));
+    sameSteps('one-outcome-per-wait', stepState, logbook, (step) => step.wait !== undefined && !isRace(step));
   },
 };
 
-/** No task is blocked by a wait whose condition holds, unless a `Tick` is due. */
+/** No wait is open whose condition holds, unless a `Tick` is due. No task stays suspended after an end. */
 const waitsEndWhenDue: StepRule = {
-  onState({ id, wait, outcome }, _task, state, isIdle) {
-    if (wait === undefined) return;
-    hold(outcome === undefined, 'waits-end-when-due', () => `${id} waits at ${wait.name}, whose outcome is ${outcome}`);
-    const hasTimer = (state.nextDueTs() ?? Infinity) <= wait.untilTs && !(isIdle && wait.untilTs <= state.ts);
-    hold(hasTimer, 'waits-end-when-due', () => `no Tick ends the wait ${wait.name} of ${id} at ${wait.untilTs}`);
+  onWrite({ id, steps }, write, { ok }, { tasks }) {
+    if (!ok || write.op !== 'SuspendTask' || write.steps >= steps.length) return;
+    const isSuspended = tasks.get(id)?.extras?.logbook?.isSuspended === true;
+    hold(!isSuspended, 'waits-end-when-due', () => `${id} is suspended, although its holder has not read step ${steps.at(-1)?.name}`);
+  },
+  onState(stepState, _task, state, isIdle) {
+    const { id, waits, last } = stepState;
+    for (const wait of waits) {
+      const outcome = stepState.outcomeOf(wait);
+      hold(outcome === undefined, 'waits-end-when-due', () => `${id} waits at ${wait.name}, whose outcome is ${outcome}`);
+      const hasTimer = (state.nextDueTs() ?? Infinity) <= wait.untilTs && !(isIdle && wait.untilTs <= state.ts);
+      hold(
+        hasTimer || last.state === 'cancelling',
+        'waits-end-when-due',
+        () => `no Tick ends the wait ${wait.name} of ${id} at ${wait.untilTs}`,
+      );
+    }
+  },
+  onWaitEnd({ id, isSuspended }, { name }) {
+    hold(!isSuspended, 'waits-end-when-due', () => `the end of ${name} leaves ${id} suspended`);
   },
 };
 
@@ -153,6 +184,16 @@ const childrenMatchSteps: StepRule = {
         'children-match-steps',
         () => `${stepState.id} goes on after ${stepState.dismissal}`,
       );
+  },
+};
+
+/** A call has one child, through all repeats and retries, until `--from` discards the call. */
+const oneChildPerCall: StepRule = {
+  onState({ id, children, waits }) {
+    const calls = children.flatMap(({ link }) => (link?.seen === undefined ? [] : link.spawn));
+    hold(new Set(calls).size === calls.length, 'one-child-per-call', () => `${id} has children for the calls ${calls.join()}`);
+    const bare = waits.find(({ name, kind }) => kind === 'call' && !calls.includes(name));
+    hold(bare === undefined, 'one-child-per-call', () => `the call ${bare?.name} of ${id} has no child`);
   },
 };
 
@@ -260,6 +301,7 @@ export const stepRules: readonly StepRule[] = [
   begunWorkCanEnd,
   oneWinnerPerRace,
   racesEndRightly,
+  oneChildPerCall,
   withinTaskBudget,
   keysFollowRewinds,
   stepAttemptsAreKept,

@@ -45,7 +45,8 @@ export const attemptsEndRightly: WorkInvariant = {
         event.state === (last.reason === 'deadline' ? 'expired' : 'cancelled'),
         () => `${id} was cancelled, and is ${event.state}`,
       );
-    if (command.op === 'WaitTask') return unless(!isCounted && event.state === 'blocked', () => `${id} lost an attempt to its wait`);
+    if (event.reason === 'waiting' || command.op === 'WaitTask')
+      return unless(!isCounted && event.state === 'blocked', () => `${id} lost an attempt to its wait`);
     if (command.op === 'ReleaseTask' && isDraining && isCounted && returns.unbegun + 10 * returns.begun <= 32)
       return `${id} lost an attempt to the drain of ${last.agent}`;
     const isOver =

@@ -17,7 +17,8 @@ export const withinWaiting: WorkInvariant = {
   name: 'within-waiting',
   onEvent(queueModel, event, command) {
     if (event.kind !== 'task' || queueModel.tasks.has(event.task) || isReadmission(command)) return undefined;
-    const maxWaiting = (command.op === 'SpawnTasks' ? 2 : 1) * queueModel.queue(event.queue).settings.maxWaiting;
+    const maxWaiting =
+      (command.op === 'SpawnTasks' || command.op === 'OpenWaits' ? 2 : 1) * queueModel.queue(event.queue).settings.maxWaiting;
     return unless(
       queueModel.liveIn(event.queue, isWaiting).length < maxWaiting,
       () => `${event.task} joins ${maxWaiting} in ${event.queue}`,
@@ -109,7 +110,7 @@ export const blockedWhileClosed: WorkInvariant = {
       const failed = [...waitsFor].find((before) => isTerminal(queueModel.tasks.get(before)?.last.state ?? 'blocked'));
       if (failed !== undefined && options.afterFailure === 'cancel') return `${id} is ${state}, although ${failed} has failed`;
       const isUnpaid = stepState.isOverBudget && (state === 'pending' || state === 'blocked');
-      const isClosed = waitsFor.size > 0 || (options.approval !== undefined && !isApproved) || stepState.wait !== undefined || isUnpaid;
+      const isClosed = waitsFor.size > 0 || (options.approval !== undefined && !isApproved) || stepState.isSuspended || isUnpaid;
       return unless(isClosed === (state === 'blocked'), () => `${id} is ${state}, and its gates are ${isClosed ? 'closed' : 'open'}`);
     });
   },

@@ -15,16 +15,19 @@ import {
   stepBody,
   stepFailureBody,
   stepsQuery,
+  suspendBody,
   taskBudgetBody,
   taskCheckpointBody,
   waitBody,
+  type WaitFields,
+  waitsBody,
 } from '../../contract/steps.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type TaskId, taskId } from '../../core/ids.ts';
 import { childIdOf, stepKeyOf, stepLimits, stepsCapability } from '../../core/steps.ts';
 import type { NodeService, TokenBounds } from '../../node/service.ts';
-import type { SingleCommand } from '../../state/commands.ts';
+import type { CommandOf, SingleCommand } from '../../state/commands.ts';
 import type { Holding } from '../../state/holding.ts';
 import type { CommandResult } from '../../state/results.ts';
 import type { Submission } from '../../state/work-fields.ts';
@@ -54,18 +57,20 @@ export const stepRoutes = (node: NodeService): Route[] => [
     path: '/v1/tasks/:id/steps',
     cell: 'byName',
     needs: 'token',
-    summary: 'The saved steps of a task, its checkpoint, wait, unread signals and children; needs the scope read, or work with a fence',
+    summary: 'The saved steps of a task, its checkpoint, waits, unread signals and children; needs the scope read, or work with a fence',
     params: taskParams,
     query: stepsQuery,
     answers: { 200: stepsAnswer },
-    handle: async ({ params: { id }, query: { consistency, fence }, read, check, signal, by }) => {
+    handle: async ({ params: { id }, query: { consistency, fence, from = 0, wait = 0 }, read, check, signal, by }) => {
       check(undefined, fence === undefined ? 'read' : 'work');
       await read(consistency);
       if (fence === undefined) return { body: await anyStepsOf(node, id, { signal, by }) };
       const held = { task: taskId(id), fence };
       await knowAssignment(node, fence, signal);
       check({ held: [held], fence }, 'work');
-      return { body: wholeStepsView(node, taskHeldBy(node, held)) };
+      await node.waitForSteps(held.task, from, wait, signal);
+      check(undefined, 'work');
+      return { body: wholeStepsView(node, taskHeldBy(node, held), from) };
     },
   }),
   route({
@@ -168,12 +173,33 @@ export const stepRoutes = (node: NodeService): Route[] => [
     summary: 'Leave a task until a time, a signal or the end of children, as its holder; the outcome becomes a step',
     body: waitBody,
     answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, body: { fence, usage, name, ms, signals, join, first }, ...context }) => {
+    handle: async ({ params: { id }, body: { fence, usage, ...wait }, ...context }) => {
       const held = { task: taskId(id), fence, usage };
-      const kind = signals !== undefined ? 'signal' : join === undefined ? 'sleep' : first ? 'race' : 'join';
-      const names = signals ?? [join ?? []].flat();
-      return stateAnswer(id, await save(context, held, `step ${name}`, () => ({ op: 'WaitTask', ...held, name, kind, names, ms })));
+      return stateAnswer(id, await save(context, held, `step ${wait.name}`, () => ({ op: 'WaitTask', ...held, ...termsOf(wait) })));
     },
+  }),
+  route({
+    ...ofHolder,
+    path: '/v1/tasks/:id/waits',
+    summary: 'Open waits and keep the task, as its holder; each outcome becomes a step; calls also need the scope submit',
+    body: waitsBody,
+    handle: async ({ params: { id }, body: { fence, usage, waits: bodies }, submit, idempotencyKey, signal }) => {
+      const held = { task: taskId(id), fence, usage };
+      await knowAssignment(node, fence, signal);
+      const parent = taskHeldBy(node, held);
+      const tasks = bodies.flatMap(({ name, call }) => (call === undefined ? [] : childrenOf(node, parent, name, [call])));
+      const waits = bodies.map(({ call, seen, ...wait }) => ({ ...termsOf(wait), seen, ...(call && ({ kind: 'call' } as const)) }));
+      return savedView(await submit({ op: 'OpenWaits', ...held, waits, tasks }, idempotencyKey));
+    },
+  }),
+  route({
+    ...ofHolder,
+    path: '/v1/tasks/:id/suspend',
+    summary: 'Leave a task until one of its open waits ends, as its holder',
+    body: suspendBody,
+    answers: { 200: taskChangeAnswer },
+    handle: async ({ params: { id }, body: { fence, usage, steps }, submit, idempotencyKey }) =>
+      stateAnswer(id, await submit({ op: 'SuspendTask', task: taskId(id), fence, usage, steps }, idempotencyKey)),
   }),
   route({
     method: 'POST',
@@ -228,6 +254,11 @@ async function save(
     await submit({ op: 'FailTask', ...held, error: detail, retryable: false });
     throw new QuorateError(failure('too_large', detail), { cause: error });
   }
+}
+
+function termsOf({ name, ms, signals, join, first }: WaitFields): Pick<CommandOf<'WaitTask'>, 'name' | 'kind' | 'names' | 'ms'> {
+  const kind = signals !== undefined ? 'signal' : join === undefined ? 'sleep' : first ? 'race' : 'join';
+  return { name, kind, names: signals ?? [join ?? []].flat(), ms };
 }
 
 function savedView(result: CommandResult, ids?: readonly string[]): Ok<typeof savedAnswer> {

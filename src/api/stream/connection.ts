@@ -12,7 +12,7 @@ import { maxSharedBeats } from '../../wire/limits.ts';
 import { FieldReader } from '../../wire/reader.ts';
 import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../../wire/stream.ts';
 import { anyone, type Caller, knowRegistration, lacksAssignment } from '../callers.ts';
-import { knowAssignment, stepsPage, taskHeldBy } from '../saved-steps.ts';
+import { knowAssignment, stepsPage, tailWaitMs, taskHeldBy } from '../saved-steps.ts';
 import type { TaskReader } from '../task-record.ts';
 import { streamRefusal } from './refusal.ts';
 import {
@@ -87,6 +87,7 @@ export type StreamService = TaskReader &
     | 'heartbeat'
     | 'taskHeartbeat'
     | 'claim'
+    | 'waitForSteps'
     | 'watchTask'
     | 'eventsAfter'
     | 'subscribe'
@@ -307,7 +308,7 @@ export class ClientConnection {
       return;
     }
     // Thousands of requests may arrive together, so only those that need a signal get one.
-    const wait = kind === 'claim' || kind === 'turn' || kind === 'loss' ? new AbortController() : undefined;
+    const wait = kind === 'claim' || kind === 'turn' || kind === 'loss' || kind === 'tail' ? new AbortController() : undefined;
     const end = (reply: StreamReply): void => {
       this.#requests.delete(id);
       this.#room.requests.free(bytes);
@@ -418,7 +419,8 @@ export class ClientConnection {
         return task === undefined ? null : node.taskHeartbeat(task, fence, report);
       }
       case 'steps':
-        return await this.#steps(id, r, check);
+      case 'tail':
+        return await this.#steps(id, r, check, signal);
       case 'claim':
         return await this.#claim(id, r, check, signal);
       case 'sub': {
@@ -467,13 +469,20 @@ export class ClientConnection {
     return claimFor(this.#caller, node, claim, signal, inTurn, this.#handovers);
   }
 
-  async #steps(id: number, r: FieldReader, check: (subject?: Subject) => void): Promise<unknown> {
+  /** A `tail` has a signal, and waits for a step after `from`. */
+  async #steps(id: number, r: FieldReader, check: (subject?: Subject) => void, signal: AbortSignal | undefined): Promise<unknown> {
     const node = this.#node;
     const [task, fence, from] = [r.name(taskId), r.int(), r.int()];
     if (task === undefined) return check();
     checkCell(task, node.cells);
     await knowAssignment(node, fence);
     check({ held: [{ task, fence }], fence });
+    if (signal !== undefined) {
+      await node.waitForSteps(task, from, tailWaitMs, signal);
+      // The token may have been revoked while the request waited.
+      const refused = this.#caller.refusalOf('work');
+      if (refused !== undefined) throw new QuorateError(refused);
+    }
     return this.#replies.inTurn(id, () => stepsPage(node, taskHeldBy(node, { task, fence }), from));
   }
 

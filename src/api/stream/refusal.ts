@@ -34,7 +34,7 @@ export function streamRefusal(command: Command, caller: Caller): Failure | undef
 function encodingRefusal(command: SingleCommand, caller: Caller): Failure | undefined {
   // msgpackr decodes `__proto__` as `__proto_`.
   if (command.op === 'RegisterAgent' && Object.hasOwn(command.labels, '__proto_')) return refuse(protoRule);
-  if (command.op === 'SpawnTasks' || command.op === 'SaveCleanUp')
+  if (command.op === 'SpawnTasks' || command.op === 'SaveCleanUp' || command.op === 'OpenWaits')
     return command.tasks.map((child) => encodingRefusal({ ...child, op: 'SubmitTask' }, caller)).find(Boolean);
   const json = jsonOfCommand(command);
   if (json === undefined) return undefined;

@@ -1,5 +1,4 @@
-import { failure, QuorateError } from '../../core/errors.ts';
-import { childIdOf, stepKeyOf, type StepKind, stepLimits } from '../../core/steps.ts';
+import { childIdOf, stepKeyOf, type StepKind, type WaitKind } from '../../core/steps.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import type { MoveAfterSave } from '../../state/results.ts';
 import type { Submission } from '../../state/work-fields.ts';
@@ -7,6 +6,15 @@ import { ofKind, reasonIn } from '../answers.ts';
 import { inPath, sha256Of, submission, taskNamed } from '../arguments.ts';
 import type { ClaimedTask, TaskSubmission, Usage } from '../types.ts';
 import { patientReadMs, type Requester } from './requester.ts';
+
+interface OpenWait {
+  readonly name: string;
+  readonly kind: WaitKind;
+  /** Those of its signals or spawns, or the id of a call's child. */
+  readonly names: readonly string[];
+  readonly startedAt: string;
+  readonly until?: string | undefined;
+}
 
 /** Times are in ISO 8601. */
 export interface TaskSteps {
@@ -29,16 +37,10 @@ export interface TaskSteps {
   readonly retries?: readonly { readonly name: string; readonly attempts: number; readonly error: string }[] | undefined;
   /** The checkpoint. */
   readonly saved?: unknown;
-  /** The open wait, with the names of its signals or spawns. */
-  readonly wait?:
-    | {
-        readonly name: string;
-        readonly kind: 'sleep' | 'signal' | 'join' | 'race';
-        readonly names: readonly string[];
-        readonly startedAt: string;
-        readonly until?: string | undefined;
-      }
-    | undefined;
+  /** The open waits, the oldest first. */
+  readonly waits?: readonly OpenWait[] | undefined;
+  /** The first of `waits`. */
+  readonly wait?: OpenWait | undefined;
   /** The signals that no wait has taken. */
   readonly signals: readonly { readonly name: string; readonly value: unknown; readonly sentAt: string }[];
   /** `ended` is the state of a child's first end. */
@@ -58,69 +60,77 @@ export interface LoadedSteps {
   readonly items: readonly LoadedStep[];
   /** The failed attempts of the steps that are not saved yet. */
   readonly retries?: readonly { readonly name: string; readonly attempts: number }[] | undefined;
+  readonly waits?: readonly Pick<OpenWait, 'name' | 'kind'>[] | undefined;
   /** JSON text of the checkpoint. */
   readonly saved?: string | null | undefined;
 }
 
 type Own<Command> = Command extends unknown ? Omit<Command, 'task' | 'fence' | 'usage'> : never;
-export type StepWrite = Own<CommandOf<'SaveStep' | 'SaveCheckpoint' | 'SpawnTasks' | 'FailStep' | 'SaveCleanUp'>>;
+export type StepWrite = Own<CommandOf<'SaveStep' | 'SaveCheckpoint' | 'SpawnTasks' | 'FailStep' | 'SaveCleanUp' | 'OpenWaits'>>;
 /** `index` is the place of the write in the log. */
 export type SaveAnswer = { readonly next: MoveAfterSave; readonly index: number };
-export type WaitRequest = Omit<Own<CommandOf<'WaitTask'>>, 'op'>;
+/** The commands with which a task leaves its worker to wait. */
+export type Suspension = Own<CommandOf<'WaitTask' | 'SuspendTask'>>;
 
 type Held = Pick<ClaimedTask, 'taskId' | 'fence'>;
 type Input = { readonly result?: unknown; readonly error?: string | undefined };
 
 const inputsAtOnce = 8;
+/** A node answers a `tail` after 10 s at the latest. */
+const tailTimeoutMs = 10_000 + patientReadMs;
 
 function readInput(via: Requester, { taskId, fence }: Held, id: string, signal: AbortSignal): Promise<Input> {
   const path = `/v1/tasks/${inPath(taskId)}/inputs/${inPath(id)}`;
   return via.patiently(signal, () => via.get(path, { signal, timeoutMs: patientReadMs }, { fence }));
 }
 
-/** The join with the outcomes that did not fit into the node's reply. @throws Error if one can't be read. */
-async function wholeJoin(via: Requester, held: Held, step: LoadedStep, signal: AbortSignal): Promise<LoadedStep> {
-  const children: (Input & { readonly id: string; readonly state: string; readonly omitted?: true })[] = JSON.parse(step.value);
-  const unread = children.entries();
+/** A child in the value of a join, or the value of a call. */
+type Outcome = Input & { readonly state: string; readonly omitted?: true } & ({ readonly id: string } | { readonly task: string });
+
+/** The joins and calls with the outcomes that did not fit into the node's reply. @throws Error if one can't be read. */
+async function withOmitted(via: Requester, held: Held, steps: readonly LoadedStep[], signal: AbortSignal): Promise<readonly LoadedStep[]> {
+  const partial = steps.filter(({ kind, value }) => (kind === 'join' || kind === 'call') && value.includes('"omitted":true'));
+  if (partial.length === 0) return steps;
+  const outcomes = new Map(partial.map((step): [LoadedStep, Outcome[]] => [step, [JSON.parse(step.value)].flat()]));
+  const unread = [...outcomes].flatMap(([{ name }, list]) => list.map((outcome, at) => ({ name, list, outcome, at }))).values();
   const readOn = async (): Promise<void> => {
-    for (const [at, { id, state, omitted }] of unread) {
+    for (const { name, list, outcome, at } of unread) {
+      const { omitted, ...child } = outcome;
       if (!omitted) continue;
-      const { result, error = state } = await readInput(via, held, id, signal).catch((cause: unknown) => {
-        throw new Error(`step ${step.name} lacks the outcome of its child ${id}: ${reasonIn(cause)}`, { cause });
+      const id = 'id' in child ? child.id : child.task;
+      const { result, error = child.state } = await readInput(via, held, id, signal).catch((cause: unknown) => {
+        throw new Error(`step ${name} lacks the outcome of its child ${id}: ${reasonIn(cause)}`, { cause });
       });
-      children[at] = state === 'succeeded' ? { id, state, result } : { id, state, error };
+      list[at] = child.state === 'succeeded' ? { ...child, result } : { ...child, error };
     }
   };
   await Promise.all(Array.from({ length: inputsAtOnce }, readOn));
-  return { ...step, value: JSON.stringify(children) };
+  return steps.map((step) => {
+    const list = outcomes.get(step);
+    return list === undefined ? step : { ...step, value: JSON.stringify(step.kind === 'join' ? list : list[0]) };
+  });
+}
+
+type Page = LoadedSteps & { readonly total: number };
+
+/** Reads the steps from a position on, and outlasts outages. A `tail` waits some seconds for the first one. */
+async function readSteps(via: Requester, held: Held, kind: 'steps' | 'tail', from: number, signal: AbortSignal): Promise<LoadedSteps> {
+  const timeoutMs = kind === 'tail' ? tailTimeoutMs : patientReadMs;
+  const pageFrom = (position: number) =>
+    via.patiently(signal, () => via.request<Page>(kind, [held.taskId, held.fence, position], { signal, timeoutMs }));
+  const first = await pageFrom(from);
+  const items = [...first.items];
+  while (from + items.length < first.total) items.push(...(await pageFrom(from + items.length)).items);
+  return { items: await withOmitted(via, held, items, signal), saved: first.saved, retries: first.retries, waits: first.waits };
 }
 
 /** The calls behind the steps of a handler. Each may be repeated. */
 export const stepCalls = (via: Requester) => ({
-  /** Reads all that the earlier holders have saved, and outlasts outages. */
-  async load({ taskId, fence }: Held, signal: AbortSignal): Promise<LoadedSteps> {
-    const pageFrom = (from: number) =>
-      via.patiently(signal, () =>
-        via.request<LoadedSteps & { readonly total: number }>('steps', [taskId, fence, from], { signal, timeoutMs: patientReadMs }),
-      );
-    const first = await pageFrom(0);
-    const items = [...first.items];
-    while (items.length < first.total) items.push(...(await pageFrom(items.length)).items);
-    for (const [at, step] of items.entries())
-      if (step.kind === 'join' && step.value.includes('"omitted":true')) items[at] = await wholeJoin(via, { taskId, fence }, step, signal);
-    return { items, saved: first.saved, retries: first.retries };
-  },
+  /** Reads all that is saved, without the first `from` steps. */
+  load: (held: Held, signal: AbortSignal, from = 0): Promise<LoadedSteps> => readSteps(via, held, 'steps', from, signal),
 
-  /** The names of the steps from this position on, in saved order, at least until all of `names` are among them. */
-  async order({ taskId, fence }: Held, names: readonly string[], from: number): Promise<readonly string[]> {
-    const found: string[] = [];
-    while (!names.every((name) => found.includes(name))) {
-      const { items } = await via.request<LoadedSteps>('steps', [taskId, fence, from + found.length], {});
-      if (items.length === 0) throw new QuorateError(failure('unavailable', 'the node has yet to apply the saved steps'));
-      found.push(...items.map(({ name }) => name));
-    }
-    return found;
-  },
+  /** The same, once there is a step after the first `from`. After some seconds it resolves without one. */
+  tail: (held: Held, signal: AbortSignal, from: number): Promise<LoadedSteps> => readSteps(via, held, 'tail', from, signal),
 
   /** The outcome of a predecessor or child of a held task. */
   input: (held: Held, id: string, signal: AbortSignal): Promise<Input> => readInput(via, held, id, signal),
@@ -133,13 +143,11 @@ export const stepCalls = (via: Requester) => ({
       return { command, earlier, answer: ({ value, index }) => ({ next: ofKind(value, 'saved').next, index }) };
     }),
 
-  wait: ({ taskId, fence }: ClaimedTask, wait: WaitRequest, usage: Usage | undefined): Promise<unknown> =>
-    via.write({ op: 'WaitTask', task: taskNamed(taskId), fence, usage, ...wait }, {}),
+  suspend: ({ taskId, fence }: ClaimedTask, suspension: Suspension, usage: Usage | undefined): Promise<unknown> =>
+    via.write({ task: taskNamed(taskId), fence, usage, ...suspension }, {}),
 
   /** The children of a spawn, as its command has them. @throws QuorateError if they are not valid. */
   children(parent: ClaimedTask, name: string, tasks: readonly TaskSubmission[]): readonly Submission[] {
-    if (!Array.isArray(tasks) || tasks.length > stepLimits.childrenAtOnce)
-      throw new QuorateError(failure('invalid_argument', `a spawn takes a list of at most ${stepLimits.childrenAtOnce} tasks`));
     const key = stepKeyOf(parent, name);
     return tasks.map((task, at) => submission(task, childIdOf(parent.taskId, sha256Of(`${key}/${at}`), via.cells.home)));
   },

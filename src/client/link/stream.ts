@@ -170,7 +170,7 @@ export class ClientStream {
         throw new QuorateError(unopened);
       }
       const id = this.#ask(
-        kind === 'claim' ? 'waiting' : ['result', 'turn', 'loss'].includes(kind) ? 'listening' : 'due',
+        kind === 'claim' ? 'waiting' : ['result', 'turn', 'loss', 'tail'].includes(kind) ? 'listening' : 'due',
         kind,
         args,
         settle,

@@ -1,5 +1,5 @@
 import { minPauseMs } from '../../core/awake-timer.ts';
-import type { WaitRequest } from '../calls/steps.ts';
+import type { Suspension } from '../calls/steps.ts';
 import type { ClaimedTask } from '../types.ts';
 import type { HandlerOutcome } from './outcome.ts';
 import { newUpload } from './send-window.ts';
@@ -30,8 +30,8 @@ export type StopReason =
 /** The last word to the cluster about an attempt. */
 export type AttemptReport =
   | HandlerOutcome
-  /** The task leaves the worker until its wait has an outcome. */
-  | { readonly is: 'wait'; readonly wait: WaitRequest }
+  /** The task leaves the worker until a wait has its outcome. `name` is that of the newest wait. */
+  | { readonly is: 'wait'; readonly name: string; readonly suspension: Suspension }
   /** No handler has seen the task, so its return must cost nothing. */
   | { readonly is: 'untouched' }
   | { readonly is: 'released' }
@@ -45,7 +45,7 @@ export type AttemptPhase =
   /** It has a slot, and waits until its handler may safely begin (`TaskRunner.#start`). */
   | { readonly is: 'starting' }
   | { readonly is: 'running'; readonly sinceMs: number }
-  /** The handler has reached a wait, or a step has failed. Its open steps are saved, and no others begin. */
+  /** The handler has only waits left, or a step has failed. Its open steps are saved, and no others begin. */
   | { readonly is: 'pausing'; readonly sinceMs: number; readonly report: AttemptReport }
   /** The handler's signal has aborted. Whatever it returns is ignored. */
   | { readonly is: 'stopping'; readonly sinceMs: number; readonly reason: StopReason }
@@ -104,11 +104,8 @@ export const isProgressReport = (report: AttemptReport): boolean => isOutcome(re
 const endsHandler = ({ is }: AttemptEvent): boolean => is === 'handler-ended' || is === 'steps-ended';
 
 /** The report of a handler whose branches have paused for two reasons. A failure outranks a wait. */
-function graverOf(first: AttemptReport, second: AttemptReport): AttemptReport {
-  if (first.is !== 'wait' || second.is !== 'wait') return isOutcome(first) || second.is === 'released' ? first : second;
-  const error = `the waits ${first.wait.name} and ${second.wait.name} are open at once; await one after the other, or give one waitFor or join a list`;
-  return { is: 'failure', error, isRetryable: false };
-}
+const graverOf = (first: AttemptReport, second: AttemptReport): AttemptReport =>
+  isOutcome(first) || second.is === 'released' ? first : second;
 
 /**
  * One assignment of a task to this worker, as a pure state machine: events and time come in, and actions go out.

@@ -1,7 +1,9 @@
 import type { Timers } from '../../core/clock.ts';
 import { pause } from '../timers.ts';
 import { FatalTaskError, type TaskContext, type TaskHandler } from './handler.ts';
+import { noteAwaited } from './handler-call.ts';
 import { excused } from './step-rejections.ts';
+import type { TypedHandler } from './typed-handler.ts';
 
 // A task doesn't succeed if its handler has begun a step, a wait or a question, and has never awaited it
 // (docs/decisions/0097-a-forgotten-await-kills-the-task.md).
@@ -66,6 +68,7 @@ class WatchedPromise<Value> extends Promise<Value> {
 
 /** The calls of one run of a handler. */
 class Calls {
+  readonly #context: TaskContext;
   readonly #all: Call[] = [];
   /** A plain function may return the promise of a race, which settles without a resumption of its own. */
   readonly #isAsync: boolean;
@@ -73,7 +76,8 @@ class Calls {
   #reactions = 0;
   #resumptions = 0;
 
-  constructor(handler: TaskHandler) {
+  constructor(handler: TypedHandler<unknown, unknown>, context: TaskContext) {
+    this.#context = context;
     this.#isAsync = Reflect.get(handler, Symbol.toStringTag) === 'AsyncFunction';
   }
 
@@ -90,6 +94,7 @@ class Calls {
     promise.then(onEnd, onEnd);
     return new WatchedPromise(promise, (source) => {
       call.isAwaited = true;
+      noteAwaited(this.#context, name);
       if (this.#isAsync) source.then(this.#onResumed, this.#onResumed);
     });
   }
@@ -116,19 +121,20 @@ class Calls {
 
 /** The handler, which fails for good if it returns without having awaited one of its calls. */
 export const demandingAwaits =
-  (handler: TaskHandler, timers: Pick<Timers, 'after'>): TaskHandler =>
+  (handler: TypedHandler<unknown, unknown>, timers: Pick<Timers, 'after'>): TaskHandler =>
   (task, context) => {
     let calls: Calls | undefined;
     const watched =
       <Rest extends unknown[], Value>(verb: string, call: (name: string, ...rest: Rest) => Promise<Value>) =>
       (name: string, ...rest: Rest): Promise<Value> =>
-        (calls ??= new Calls(handler)).watch(verb, name, call(name, ...rest));
+        (calls ??= new Calls(handler, context)).watch(verb, name, call(name, ...rest));
     // The context itself changes, because the worker sets its `saved`.
     const own: { -readonly [Verb in keyof TaskContext]: TaskContext[Verb] } = context;
     own.step = watched('step', own.step);
     own.sleep = watched('sleep', own.sleep);
     own.waitFor = watched('waitFor', own.waitFor);
     own.ask = watched('ask', own.ask);
+    own.call = watched('call', own.call);
     own.spawn = watched('spawn', own.spawn);
     own.join = watched('join', own.join);
     own.onCancel = watched('onCancel', own.onCancel);

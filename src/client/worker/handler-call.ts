@@ -8,12 +8,14 @@ import { defaultQueue } from '../../tasks/task.ts';
 import { flawOfOptions, type Names } from '../known-options.ts';
 import type { LoadedSteps } from '../calls/steps.ts';
 import type { QuorateClient } from '../client.ts';
+import { type DefinedSubmission, taskTerms } from '../task-definition.ts';
 import { pause } from '../timers.ts';
 import type { AttachedFile } from '../types.ts';
 import type { Attempt, AttemptEvent } from './attempt.ts';
 import { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
 import type { Leases } from './leases.ts';
 import { type HandlerOutcome, outcomeOfResult, outcomeOfThrown } from './outcome.ts';
+import { asHandler } from './own-work.ts';
 import { excused } from './step-rejections.ts';
 import { StepRunner } from './step-runner.ts';
 
@@ -136,7 +138,8 @@ export class HandlerCall {
       if (handler === undefined) throw new Error(`this worker has no handler for tasks of type ${attempt.task.type}`);
       if (this.#input.is === 'failed') throw this.#input.error;
       const task = this.#input.is === 'fetched' ? this.#input.task : workerTask(attempt);
-      Promise.resolve(handler(task, new HandlerContext(attempt, this))).then(onResult, onThrown);
+      const context = new HandlerContext(attempt, this);
+      Promise.resolve(asHandler(attempt, () => handler(task, context))).then(onResult, onThrown);
     } catch (thrown) {
       onThrown(thrown);
     }
@@ -162,6 +165,18 @@ const callKey = Symbol('call');
 export function stepNotesOf(context: TaskContext): Map<string, string> {
   const call: HandlerCall = Reflect.get(context, callKey);
   return call.steps.notes;
+}
+
+/** Tells the steps of a worker's own context that the handler awaits the call with this name. */
+export function noteAwaited(context: TaskContext, name: string): void {
+  const call: HandlerCall | undefined = Reflect.get(context, callKey);
+  call?.steps.onAwaited(name);
+}
+
+/** Keeps a task whose waits are open at its worker for this time from now. No promise shows what a script does. */
+export function holdRun(context: TaskContext, ms: number): void {
+  const call: HandlerCall | undefined = Reflect.get(context, callKey);
+  call?.steps.hold(ms);
 }
 
 /**
@@ -221,6 +236,7 @@ class HandlerContext implements TaskContext {
   readonly sleep: TaskContext['sleep'];
   readonly waitFor: TaskContext['waitFor'];
   readonly ask: TaskContext['ask'];
+  readonly call: TaskContext['call'];
   readonly spawn: TaskContext['spawn'];
   readonly join: TaskContext['join'];
   readonly onCancel: TaskContext['onCancel'];
@@ -244,7 +260,11 @@ class HandlerContext implements TaskContext {
     this.waitFor = (name, signals, options) =>
       excused(call.steps.waitFor(name, signals, checked('waitFor', options, { timeout: true })?.timeout));
     this.ask = (name, question) => excused(call.steps.ask(name, question));
-    this.spawn = (name, tasks, options) =>
+    this.call = (name, type, payload, options) => {
+      checked<unknown>('call', options, taskTerms);
+      return excused(call.steps.call(name, type, payload, options));
+    };
+    this.spawn = (name: string, tasks: readonly DefinedSubmission[], options?: { readonly detached?: boolean }) =>
       excused(call.steps.spawn(name, tasks, checked('spawn', options, { detached: true })?.detached === true));
     this.join = (name, spawns, options) =>
       excused(call.steps.join(name, spawns, checked('join', options, { first: true })?.first === true));

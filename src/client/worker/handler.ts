@@ -1,6 +1,6 @@
 import { type RestScope, restScopes } from '../../tasks/resting.ts';
 import type { HandlerOption } from '../../tasks/task-options.ts';
-import type { TaskState } from '../../tasks/task.ts';
+import type { FailedState, TaskState } from '../../tasks/task.ts';
 import type { AttachedFile, TaskSubmission, Usage } from '../types.ts';
 import type { StepContext } from './step-context.ts';
 
@@ -77,6 +77,19 @@ export type TaskHandler = (task: WorkerTask, context: TaskContext) => Promise<un
 /** Thrown by a handler if a retry would not help. */
 export class FatalTaskError extends Error {
   override readonly name = 'FatalTaskError';
+}
+
+/** Thrown by `ctx.call` and by `run` if their task has not succeeded. The message is the error of a dead task. */
+export class TaskFailedError extends FatalTaskError {
+  /** The id of that task. */
+  readonly task: string;
+  readonly state: FailedState;
+
+  constructor(message: string, { task, state }: { readonly task: string; readonly state: FailedState }) {
+    super(message);
+    this.task = task;
+    this.state = state;
+  }
 }
 
 /**

@@ -266,7 +266,7 @@ export class Reporter {
     const { tasks, steps } = this.#parts.client;
     switch (report.is) {
       case 'wait':
-        return steps.wait(task, report.wait, usage);
+        return steps.suspend(task, report.suspension, usage);
       case 'result':
         return tasks.complete(taskId, fence, report.result, { usage, model, serialized: report });
       case 'failure':
@@ -308,7 +308,7 @@ export class Reporter {
 /** The failure to report in place of an outcome that would be rejected every time. */
 function substituteFor(report: AttemptReport, error: unknown): AttemptReport | undefined {
   if (report.is === 'wait' && failedWith(error, 'too_large', 'invalid_argument', 'step_conflict'))
-    return { is: 'failure', error: `step ${report.wait.name} can't be saved: ${reasonIn(error)}`, isRetryable: false };
+    return { is: 'failure', error: `step ${report.name} can't be saved: ${reasonIn(error)}`, isRetryable: false };
   if (report.is === 'result' && (!(error instanceof QuorateError) || failedWith(error, 'too_large', 'invalid_argument')))
     return { is: 'failure', error: `the result was rejected: ${reasonIn(error)}`, isRetryable: false };
   return undefined;

@@ -31,11 +31,11 @@ const maxRejections = 10 * stepLimits.steps;
 const handlerEnded = new Error('the handler of the task has ended');
 
 /**
- * Ends one run of a handler that has steps. A wait, a failure or the budget ends it in this order:
+ * Ends one run of a handler that has steps. A suspension, a failure or the budget ends it in this order:
  *
  * 1. No further step begins. The open steps finish and are saved, while all that they use is still in place.
  * 2. The functions of `onPause` run.
- * 3. The signal aborts. After a wait, that is all.
+ * 3. The signal aborts. After a suspension, that is all.
  * 4. The refused calls reject, and the handler unwinds. Nothing that it does now changes the report, or is saved.
  */
 export class RunEnding {
@@ -49,10 +49,24 @@ export class RunEnding {
   readonly #handlerEnded = new LazyAbort();
   #phase: Phase = { is: 'running' };
   #rejections = 0;
+  /** Called when work has ended, and when the run begins to end. */
+  onChange: (() => void) | undefined;
 
   constructor(parts: RunParts, order: StepOrder) {
     this.#parts = parts;
     this.#order = order;
+  }
+
+  get isRunning(): boolean {
+    return this.#phase.is === 'running';
+  }
+
+  get hasOpenWork(): boolean {
+    return this.#open.size > 0;
+  }
+
+  get hasHandlerEnded(): boolean {
+    return this.#handlerEnded.aborted;
   }
 
   get isUnwinding(): boolean {
@@ -66,7 +80,10 @@ export class RunEnding {
 
   /** Keeps the run from ending before this work. */
   track<Value>(work: Promise<Value>): Promise<Value> {
-    const close = (): boolean => this.#open.delete(open);
+    const close = (): void => {
+      this.#open.delete(open);
+      this.onChange?.();
+    };
     const open: Promise<unknown> = work.then(close, close);
     this.#open.add(open);
     return work;
@@ -81,10 +98,19 @@ export class RunEnding {
     return this.end(outcomeOfThrown(thrown, this.#parts.client.surroundings), thrown);
   }
 
-  /** Ends the run with this report, unless it has a graver one, and refuses the call. */
+  /** Ends the run with this report, unless it has a graver one. */
+  pause(report: AttemptReport, thrown?: unknown): void {
+    if (this.#parts.attempt.isAtWork && !this.isUnwinding) this.#pause(report, thrown);
+  }
+
+  pauseFor(thrown: unknown): void {
+    this.pause(outcomeOfThrown(thrown, this.#parts.client.surroundings), thrown);
+  }
+
+  /** Ends the run like `pause`, and refuses the call. */
   async end(report: AttemptReport, thrown?: unknown): Promise<never> {
     const { attempt, signal } = this.#parts;
-    if (attempt.isAtWork && !this.isUnwinding) this.#pause(report, thrown);
+    this.pause(report, thrown);
     const phase = this.#phase;
     if (phase.is === 'closing' && attempt.phase.is !== 'stopping') return await new Promise((_, reject) => phase.refused.push(reject));
     if (++this.#rejections > maxRejections) return await new Promise(() => {});
@@ -119,6 +145,7 @@ export class RunEnding {
     }
     if (this.#phase.is !== 'running') return;
     this.#phase = { is: 'closing', refused: [] };
+    this.onChange?.();
     void this.#close();
   }
 
@@ -141,8 +168,8 @@ export class RunEnding {
   async #untilQuiet(): Promise<void> {
     do {
       await Promise.all(this.#open);
-      await this.#order.nextTurn();
-    } while (this.#open.size > 0 || this.#order.isHanding);
+      await this.#order.untilHanded();
+    } while (this.#open.size > 0);
   }
 
   /** Unwinds beside the open steps, because one may await a refused call. Functions of `onPause` always come first. */
@@ -163,6 +190,7 @@ export class RunEnding {
     const phase = this.#phase;
     this.#phase = { is: 'unwinding', reason };
     this.#failed.abort(reason);
+    this.onChange?.();
     if (phase.is === 'closing') for (const reject of phase.refused) reject(reason);
   }
 }
@@ -171,7 +199,7 @@ const isWaiting = ({ phase }: Attempt): boolean => phase.is === 'pausing' && pha
 
 function pauseText({ phase }: Attempt): string {
   if (phase.is !== 'pausing') return 'was stopped';
-  if (phase.report.is === 'wait') return `waits at step ${phase.report.wait.name}`;
+  if (phase.report.is === 'wait') return `waits at step ${phase.report.name}`;
   if (phase.report.is === 'unavailable') return `given back without using the attempt: ${phase.report.error}`;
   return 'error' in phase.report ? `failed: ${phase.report.error}` : 'waits, because its budget is used up';
 }

@@ -1,4 +1,5 @@
 import type { TaskState } from '../../tasks/task.ts';
+import type { TaskDefinition, TaskTerms } from '../task-definition.ts';
 import type { TaskSubmission, Usage } from '../types.ts';
 
 /** Milliseconds, or a text such as `90s`, `1h30m` or `3d`; 365 days at most. */
@@ -42,6 +43,13 @@ export interface ReceivedSignal<Name extends string = string> {
   readonly value: unknown;
 }
 
+/** A child of `spawn`. With a definition as its type, it has that one's defaults, and its payload is checked. */
+export type ChildSubmission<Given = unknown> = TaskTerms &
+  (
+    | { readonly type: string; readonly payload?: unknown }
+    | { readonly type: TaskDefinition<Given, unknown, unknown, unknown>; readonly payload: NoInfer<Given> }
+  );
+
 export interface ChildOutcome {
   readonly id: string;
   readonly state: TaskState;
@@ -55,7 +63,8 @@ export interface ChildOutcome {
  * Lets a task go on where it was (docs/guide/steps.md). The handler always starts at its top, and a call whose name is
  * saved returns its value at once. Each name may occur once in a run.
  *
- * A wait that has no outcome yet ends the run: its promise never settles, the signal aborts, and the slot is free.
+ * Waits combine like any promises. Once only waits are open, the run ends: their promises never settle, the signal
+ * aborts, and the slot is free. The next run begins when one of them has ended.
  */
 export interface StepContext {
   /**
@@ -76,8 +85,25 @@ export interface StepContext {
   ) => Promise<ReceivedSignal<Name> | undefined>;
   /** Waits for `quorate answer`. @throws FatalTaskError if the question is cancelled. */
   readonly ask: (name: string, question: string) => Promise<unknown>;
+  /**
+   * Submits one child, waits for it, and returns its result. A definition checks the payload and the result.
+   * @throws TaskFailedError if the child doesn't succeed.
+   */
+  readonly call: <Given = unknown, Result = unknown>(
+    name: string,
+    type: string | TaskDefinition<Given, unknown, unknown, Result>,
+    payload: NoInfer<Given>,
+    options?: TaskTerms,
+  ) => Promise<Result>;
   /** Submits all children or none, and returns their ids. Unless `detached`, they end with their parent. */
-  readonly spawn: (name: string, tasks: readonly TaskSubmission[], options?: { readonly detached?: boolean }) => Promise<string[]>;
+  readonly spawn: {
+    (name: string, tasks: readonly TaskSubmission[], options?: { readonly detached?: boolean }): Promise<string[]>;
+    <Given extends readonly unknown[]>(
+      name: string,
+      tasks: { readonly [At in keyof Given]: ChildSubmission<Given[At]> },
+      options?: { readonly detached?: boolean },
+    ): Promise<string[]>;
+  };
   /**
    * Waits until the children of these spawns have ended, and returns them in order. With `first`, returns only the
    * first that succeeds, and cancels the others; if none does, returns all.

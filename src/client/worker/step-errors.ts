@@ -1,6 +1,6 @@
 import { checkJsonText } from '../../core/json-text.ts';
 import { isObject } from '../../core/object-of.ts';
-import { reasonIn } from '../answers.ts';
+import { failedWith, reasonIn } from '../answers.ts';
 import { FatalTaskError } from './handler.ts';
 
 /** Characters of JSON that the name and the fields of a saved error may take. */
@@ -42,6 +42,11 @@ export function savedError(message: string, detailsText: string): FatalTaskError
   const details: unknown = JSON.parse(detailsText);
   const fields = isObject(details) ? Object.entries(details).filter(([name]) => !reserved.has(name)) : [];
   return Object.assign(new FatalTaskError(message), Object.fromEntries(fields));
+}
+
+/** A value that doesn't fit its schema would be the same in every attempt. An error of the schema itself may not. */
+export function fatalIfInvalid(error: unknown, preface = ''): never {
+  throw failedWith(error, 'invalid_argument') ? new FatalTaskError(preface + reasonIn(error)) : error;
 }
 
 /** An argument that is not valid would be the same in every attempt. */

@@ -1,28 +1,35 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { defined } from '../../core/assert.ts';
 import { isStepName, stepArgument, stepKeyOf, type StepKind, stepLimits, stepNameRule, withdrawalOf } from '../../core/steps.ts';
 import { maxNoteLength } from '../../state/bounds.ts';
 import type { Submission } from '../../state/work-fields.ts';
 import { jsonOf } from '../arguments.ts';
-import type { LoadedStep, LoadedSteps, WaitRequest } from '../calls/steps.ts';
+import type { LoadedSteps } from '../calls/steps.ts';
+import { type DefinedSubmission, type TaskDefinition, type TaskTerms, validated, withDefaults } from '../task-definition.ts';
 import { pause } from '../timers.ts';
 import type { TaskSubmission, Usage } from '../types.ts';
 import type { AttemptReport } from './attempt.ts';
-import { FatalTaskError, WorkerUnavailableError } from './handler.ts';
+import { FatalTaskError, TaskFailedError, WorkerUnavailableError } from './handler.ts';
+import { LogbookCopy, type PlacedStep } from './logbook-copy.ts';
 import { outcomeOfThrown, shortenedText } from './outcome.ts';
+import { asWorker } from './own-work.ts';
 import { RunEnding, type RunParts } from './run-ending.ts';
 import type { AfterJson, ChildOutcome, ReceivedSignal, StepOptions, StepRun, WaitTime } from './step-context.ts';
-import { errorDetailsOf, fatalIfThrown, savedError } from './step-errors.ts';
+import { errorDetailsOf, fatalIfInvalid, fatalIfThrown, savedError } from './step-errors.ts';
 import { type RetryPolicy, retryPolicyOf, waitMsOf, withStepTimeout } from './step-options.ts';
 import { StepOrder } from './step-order.ts';
+import { StepWaits, type WaitRequest } from './step-waits.ts';
 import { StepWriter } from './step-writer.ts';
 
 type StepFunction = (step: StepRun) => unknown;
 type StepTexts = { readonly value: string; readonly error: string | undefined };
-/** A step in the logbook. */
-type Placed = Pick<LoadedStep, 'value' | 'error'> & { readonly position: number };
+type Making = () => AttemptReport | Promise<PlacedStep | AttemptReport>;
 
 /** The end of a call that may not begin. Any other report of the run outranks it. */
 const released = { is: 'released' } as const;
+
+/** The name of the join with which `ask` waits. */
+const answerOf = (name: string): string => `${name}:answer`;
 
 /** The step whose function is running. A wait in there would wait for its own step. */
 const enclosing = new AsyncLocalStorage<{ readonly runner: StepRunner; readonly name: string }>();
@@ -36,24 +43,24 @@ export class StepRunner {
   /** By the name of a step: the text that was saved with it, or is to be. */
   readonly notes = new Map<string, string>();
   readonly #parts: RunParts;
-  readonly #saved = new Map<string, LoadedStep & Placed>();
+  readonly #logbook: LogbookCopy;
   readonly #retries: LoadedSteps['retries'];
   readonly #order: StepOrder;
   readonly #writer: StepWriter;
   readonly #ending: RunEnding;
   /** The names that this run has used. */
   readonly #names = new Set<string>();
+  /** Made for the first wait. */
+  #stepWaits: StepWaits | undefined;
   #checkpoints = 0;
 
-  constructor(parts: RunParts, { items, retries }: LoadedSteps) {
+  constructor(parts: RunParts, loaded: LoadedSteps) {
     this.#parts = parts;
-    this.#retries = retries;
-    for (const [position, step] of items.entries()) {
-      this.#saved.set(step.name, { ...step, position });
-      if (typeof step.note === 'string') this.notes.set(step.name, step.note);
-    }
-    this.#order = new StepOrder(parts.client.surroundings);
-    this.#writer = new StepWriter(parts, items);
+    this.#retries = loaded.retries;
+    this.#logbook = new LogbookCopy(loaded);
+    for (const { name, note } of loaded.items) if (typeof note === 'string') this.notes.set(name, note);
+    this.#order = new StepOrder(parts.client.surroundings, () => this.#stepWaits?.onHanding());
+    this.#writer = new StepWriter(parts, this.#logbook, (steps) => this.#stepWaits?.onRead(steps));
     this.#ending = new RunEnding(parts, this.#order);
   }
 
@@ -78,8 +85,9 @@ export class StepRunner {
     if (this.#enclosingStep() !== undefined) return JSON.parse(await this.#ending.track(write()));
     // The handler may have caught an error that is not saved, and moved its checkpoint beyond that step.
     if (this.#ending.isUnwinding) return await this.#ending.end(released);
-    const text = await this.#ending.track(write()).catch((thrown: unknown) => this.#ending.fail(thrown));
-    return this.#writer.next === 'continue' ? JSON.parse(text) : await this.#ending.end(released);
+    const text = await this.#ending.track(asWorker(write)).catch((thrown: unknown) => this.#ending.fail(thrown));
+    if (this.#writer.next !== 'continue') return await this.#ending.end(released);
+    return JSON.parse(text);
   }
 
   async sleep(name: string, time: WaitTime): Promise<void> {
@@ -96,9 +104,30 @@ export class StepRunner {
     return (await this.#wait<ReceivedSignal<Name> | null>(name, 'signal', request)) ?? undefined;
   }
 
-  spawn(name: string, children: readonly TaskSubmission[], detached: boolean): Promise<string[]> {
+  call<Result>(
+    name: string,
+    type: string | TaskDefinition<unknown, unknown, unknown, Result>,
+    payload: unknown,
+    terms?: TaskTerms,
+  ): Promise<Result> {
+    const definition: TaskDefinition<unknown, unknown, unknown, Result> = typeof type === 'string' ? { type } : type;
+    const request = async (): Promise<WaitRequest> => {
+      const [task] = await this.#checkedChildren(name, [{ ...terms, type: definition, payload }]);
+      return { kind: 'call', names: [], ms: undefined, task: defined(task, 'a call has a child') };
+    };
+    const resultOf = async ({ value, error }: PlacedStep): Promise<Result> => {
+      const { task, state, result } = JSON.parse(value);
+      if (typeof error === 'string') throw new TaskFailedError(error, { task, state });
+      return await validated('result', definition.result, result).catch((thrown: unknown) =>
+        fatalIfInvalid(thrown, `step ${name} has a wrong result: `),
+      );
+    };
+    return this.#once(name, 'call', () => this.#outcomeOf(name, request), resultOf);
+  }
+
+  spawn(name: string, children: readonly DefinedSubmission[], detached: boolean): Promise<string[]> {
     return this.#once(name, 'spawn', async () => {
-      const tasks = this.#submissionsOf(name, children);
+      const tasks = await this.#ending.track(this.#checkedChildren(name, children));
       const position = await this.#ending.track(this.#writer.append({ op: 'SpawnTasks', name, detached, tasks }, this.#order.seen));
       return { value: JSON.stringify(tasks.map(({ task }) => task)), position };
     });
@@ -116,7 +145,7 @@ export class StepRunner {
       [{ type: 'question', title: shortenedText(question, maxNoteLength), payload: question, requires: ['person'] }],
       false,
     );
-    const [answer] = await this.join(`${name}:answer`, name, false);
+    const [answer] = await this.join(answerOf(name), name, false);
     if (answer?.state !== 'succeeded')
       throw new FatalTaskError(
         `step ${name} got no answer: its question is ${answer?.state}; to ask again, retry the task with --from ${stepArgument(name)}`,
@@ -141,6 +170,17 @@ export class StepRunner {
     this.#ending.onPause(async (why) => await enclosing.run({ runner: this, name: 'onPause()' }, cleanUp, why));
   }
 
+  /** The handler has begun to await a call that it has made before. */
+  onAwaited(name: string): void {
+    this.#stepWaits?.onAwaited(name);
+    this.#stepWaits?.onAwaited(answerOf(name));
+  }
+
+  /** See `StepWaits.hold`. */
+  hold(ms: number): void {
+    this.#waits.hold(ms);
+  }
+
   /** Resolves once the handler's result may be reported: after the writes that it has not awaited. */
   onReturned(): Promise<void> | undefined {
     this.#ending.onReturned();
@@ -149,42 +189,52 @@ export class StepRunner {
 
   /** Resolves once the handler's error may be reported. */
   onThrown(thrown: unknown): Promise<void> {
-    return this.#ending.onThrown(thrown, this.#writer.hasFailedStep);
+    return this.#ending.onThrown(thrown, this.#logbook.hasFailedStep);
   }
 
-  /** The value that is saved under the name. If there is none, `make` saves one, or returns the end of the run. */
-  async #once<Value>(name: string, kind: StepKind, make: () => AttemptReport | Promise<Placed | AttemptReport>): Promise<Value> {
+  /**
+   * The value that is saved under the name. If there is none, `make` saves one, or returns the end of the run. `read`
+   * runs before the step's turn, so the time that it takes changes no race.
+   */
+  async #once<Value>(name: string, kind: StepKind, make: Making, read?: (step: PlacedStep) => Promise<Value>): Promise<Value> {
     const outer = this.#enclosingStep();
     if (outer !== undefined) throw new FatalTaskError(`step ${name} is inside step ${outer}; call it before or after that one`);
-    let step: Placed | AttemptReport;
+    let step: PlacedStep | AttemptReport;
     try {
-      const made = this.#ending.isUnwinding ? released : (this.#take(name, kind) ?? (this.#mayBegin(kind) ? make() : released));
+      const made = this.#ending.isUnwinding
+        ? released
+        : (this.#take(name, kind) ?? (this.#mayBegin(name, kind) ? asWorker(make) : released));
       step = 'then' in made ? await made : made;
     } catch (thrown) {
       return await this.#ending.fail(thrown);
     }
     if ('is' in step) return await this.#ending.end(step);
-    await this.#order.turnOf(step.position);
+    const value = read?.(step);
+    await this.#order.turnOf(step.position, value);
+    if (value !== undefined) return await value;
     if (typeof step.error === 'string') throw savedError(step.error, step.value);
     return JSON.parse(step.value);
   }
 
   /** Uses up the name, and returns its saved step. @throws FatalTaskError if the handler misuses it. */
-  #take(name: string, kind: StepKind): Placed | undefined {
+  #take(name: string, kind: StepKind): PlacedStep | undefined {
     if (!isStepName(name)) throw new FatalTaskError(`the name of a step must be ${stepNameRule}: ${JSON.stringify(name)}`);
     if (this.#names.has(name)) throw new FatalTaskError(`step ${name} occurs twice in one run; in a loop, add a number to its name`);
     this.#names.add(name);
-    const saved = this.#saved.get(name);
-    if (saved === undefined || saved.kind === kind) return saved;
-    throw new FatalTaskError(`step ${name} was saved as a ${saved.kind}, and is now a ${kind}; give it a new name`);
+    const saved = this.#logbook.stepNamed(name);
+    const savedKind = saved?.kind ?? this.#logbook.openWaits.get(name) ?? kind;
+    if (savedKind === kind) return saved;
+    throw new FatalTaskError(`step ${name} was saved as a ${savedKind}, and is now a ${kind}; give it a new name`);
   }
 
-  /** A wait or a clean-up task costs nothing, so it may always begin. The attempt decides if it has two waits. */
-  #mayBegin(kind: StepKind): boolean {
-    return (kind !== 'run' && kind !== 'spawn') || (this.#parts.attempt.phase.is === 'running' && this.#mayGoOn);
+  /** A clean-up task may always begin, and a wait that costs nothing also after the budget is used up. */
+  #mayBegin(name: string, kind: StepKind): boolean {
+    if (kind === 'cleanup') return true;
+    const startsWork = kind === 'run' || kind === 'spawn' || (kind === 'call' && !this.#logbook.openWaits.has(name));
+    return this.#parts.attempt.phase.is === 'running' && (!startsWork || this.#mayGoOn);
   }
 
-  /** Whether an open step may begin an attempt. A wait doesn't prevent that. */
+  /** Whether an open step may begin an attempt. */
   get #mayGoOn(): boolean {
     return this.#parts.attempt.isAtWork && !this.#ending.failed.aborted && this.#writer.next === 'continue';
   }
@@ -199,13 +249,27 @@ export class StepRunner {
     return fatalIfThrown(`step ${name}`, () => client.steps.children(attempt.task, name, tasks));
   }
 
-  async #run(name: string, run: StepFunction, options: StepOptions | undefined): Promise<Placed | typeof released> {
+  /** The same for children whose type may be a definition, which checks their payloads. */
+  async #checkedChildren(name: string, children: readonly DefinedSubmission[]): Promise<readonly Submission[]> {
+    const tasks = this.#submissionsOf(
+      name,
+      fatalIfThrown(`step ${name}`, () => plainChildren(children)),
+    );
+    for (const [at, { type }] of children.entries()) {
+      if (typeof type === 'string') continue;
+      const payload: unknown = JSON.parse(tasks[at]?.payload ?? 'null');
+      await validated('payload', type.payload, payload).catch((thrown: unknown) => fatalIfInvalid(thrown, `step ${name} can't be saved: `));
+    }
+    return tasks;
+  }
+
+  async #run(name: string, run: StepFunction, options: StepOptions | undefined): Promise<PlacedStep | typeof released> {
     const { surroundings } = this.#parts.client;
     if (typeof run !== 'function') throw new FatalTaskError(`step ${name} needs a function: ctx.step(name, () => …)`);
     const policy = fatalIfThrown(`step ${name}`, () => retryPolicyOf(options));
     const [beganMs, { seen }] = [surroundings.now(), this.#order];
     // A limiter calls its next step while the error of its last is still on its way out of the handler.
-    if (this.#writer.hasFailedStep) await this.#order.nextTurn();
+    if (this.#logbook.hasFailedStep) await this.#order.nextTurn();
     const texts = await this.#attemptAll(name, run, policy);
     if (texts === undefined) return released;
     const [ms, note] = [Math.round(surroundings.now() - beganMs), this.notes.get(name)];
@@ -244,7 +308,29 @@ export class StepRunner {
     return timeoutMs === undefined ? call(signal) : withStepTimeout(client.surroundings, { name, timeoutMs, signal }, call);
   }
 
-  #wait<Value>(name: string, kind: StepKind, request: () => Omit<WaitRequest, 'name'>): Promise<Value> {
-    return this.#once(name, kind, () => ({ is: 'wait', wait: { name, ...fatalIfThrown(`step ${name}`, request) } }));
+  get #waits(): StepWaits {
+    this.#stepWaits ??= new StepWaits({
+      ...this.#parts,
+      logbook: this.#logbook,
+      order: this.#order,
+      writer: this.#writer,
+      ending: this.#ending,
+    });
+    return this.#stepWaits;
   }
+
+  #wait<Value>(name: string, kind: StepKind, request: () => WaitRequest): Promise<Value> {
+    return this.#once(name, kind, () => this.#outcomeOf(name, () => fatalIfThrown(`step ${name}`, request)));
+  }
+
+  async #outcomeOf(name: string, request: () => WaitRequest | Promise<WaitRequest>): Promise<PlacedStep | AttemptReport> {
+    return (await this.#waits.outcomeOf(name, request)) ?? released;
+  }
+}
+
+/** @throws RangeError if a program without types has passed no list. */
+function plainChildren(children: readonly DefinedSubmission[]): readonly TaskSubmission[] {
+  if (!Array.isArray(children) || children.length > stepLimits.childrenAtOnce)
+    throw new RangeError(`a spawn takes a list of at most ${stepLimits.childrenAtOnce} tasks`);
+  return children.map(withDefaults);
 }

@@ -1,10 +1,13 @@
 import { type Backoff, retryPauseMs } from '../../core/backoff.ts';
+import { failure, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
+import { stepKindOf } from '../../core/steps.ts';
 import type { MoveAfterSave } from '../../state/results.ts';
 import { failedWith, reasonIn } from '../answers.ts';
 import type { LoadedStep, SaveAnswer, StepWrite } from '../calls/steps.ts';
 import { pause } from '../timers.ts';
 import { FatalTaskError } from './handler.ts';
+import type { LogbookCopy } from './logbook-copy.ts';
 import type { RunParts } from './run-ending.ts';
 
 type NewStep = Extract<StepWrite, { readonly op: 'SaveStep' | 'SpawnTasks' | 'SaveCleanUp' }>;
@@ -31,26 +34,27 @@ const retries: Backoff = { firstMs: 100, maxMs: 2000 };
 /** How long a save waits for room in the cluster. */
 const roomPatienceMs = 60_000;
 /** Limits of a group, so that one task neither fills the client's room for writes nor blocks a slow link. */
-const groupLimits = { steps: 128, length: 256 * 1024 };
+export const groupLimits = { steps: 128, length: 256 * 1024 };
 
 /**
- * Sends the writes of one run of a handler, and knows the position of each step in the logbook. Successful steps that
+ * Sends the writes of one run of a handler, and keeps its copy of the logbook up to date. Successful steps that
  * are ready together form a group, which shares a commit. Groups and all other writes go one after the other.
  */
 export class StepWriter {
   readonly #parts: RunParts;
-  #steps: number;
-  #hasFailedStep: boolean;
+  readonly #logbook: LogbookCopy;
+  readonly #onRead: (steps: readonly LoadedStep[]) => void;
   /** The first job is under way, and calls `#advance` at its end. Promises would cost more than a quick step. */
   readonly #line: (() => void)[] = [];
   /** The last write in line, if it is a group that is not sent yet. */
   #gathering: Group | undefined;
   #next: MoveAfterSave = 'continue';
 
-  constructor(parts: RunParts, saved: readonly LoadedStep[]) {
+  /** @param onRead is called when steps that were read have entered the copy. */
+  constructor(parts: RunParts, logbook: LogbookCopy, onRead: (steps: readonly LoadedStep[]) => void) {
     this.#parts = parts;
-    this.#steps = saved.length;
-    this.#hasFailedStep = saved.some(({ error }) => typeof error === 'string');
+    this.#logbook = logbook;
+    this.#onRead = onRead;
   }
 
   get isSaving(): boolean {
@@ -65,10 +69,6 @@ export class StepWriter {
   /** The cluster's answer to the newest save. */
   get next(): MoveAfterSave {
     return this.#next;
-  }
-
-  get hasFailedStep(): boolean {
-    return this.#hasFailedStep;
   }
 
   /** Saves a step, and returns its position. */
@@ -86,9 +86,22 @@ export class StepWriter {
     await this.#turn();
     try {
       this.#obey((await this.#insist(what, () => this.#send(write))).next);
+      if (write.op === 'OpenWaits') for (const { name, kind } of write.waits) this.#logbook.noteOpen(name, stepKindOf(kind));
     } finally {
       this.#advance();
     }
+  }
+
+  /** Adds steps that were read to the copy. It waits for the writes so far, because their steps may be among them. */
+  async addRead(steps: readonly LoadedStep[]): Promise<void> {
+    await this.#turn();
+    this.#add(steps);
+    this.#advance();
+  }
+
+  #add(steps: readonly LoadedStep[]): void {
+    this.#logbook.add(steps);
+    this.#onRead(steps);
   }
 
   #groupFor(length: number): Group {
@@ -107,16 +120,17 @@ export class StepWriter {
     const onAnswer = (step?: Saved): void => {
       if (step !== undefined) saved.push(step);
       if (--unanswered > 0) return;
-      if (saved.length > 1 && saved.some(({ index }) => index === undefined)) void this.#inLogbookOrder(saved).then(this.#endGroup);
+      const isUnordered = saved.length > 1 && saved.some(({ index }) => index === undefined);
+      if (isUnordered || (saved.length > 0 && this.#logbook.openWaits.size > 0)) void this.#readUpTo(saved);
       else this.#endGroup(saved.toSorted((a, b) => (a.index ?? 0) - (b.index ?? 0)));
     };
     for (const unsaved of group.steps) this.#saveStep(unsaved, onAnswer);
   }
 
-  readonly #endGroup = (ordered: readonly Saved[]): void => {
-    for (const { unsaved } of ordered) unsaved.resolve(this.#steps++);
+  #endGroup(ordered: readonly Saved[]): void {
+    for (const { unsaved } of ordered) unsaved.resolve(this.#logbook.place(unsaved.step.name));
     this.#advance();
-  };
+  }
 
   /** If the step can't be saved, rejects it and calls `onEnd` without it. */
   #saveStep(unsaved: Unsaved, onEnd: (saved?: Saved) => void): void {
@@ -124,11 +138,12 @@ export class StepWriter {
     let copies = 0;
     const send = (): Promise<SaveAnswer> => {
       copies++;
-      return this.#send(this.#hasFailedStep ? { ...step, seen } : step);
+      // An open call may fail before this step is saved.
+      return this.#send(this.#logbook.hasFailedStep || this.#logbook.openWaits.size > 0 ? { ...step, seen } : step);
     };
     const onSaved = ({ next, index }: SaveAnswer): void => {
       this.#obey(next);
-      this.#hasFailedStep ||= step.op === 'SaveStep' && step.error !== undefined;
+      if (step.op === 'SaveStep' && step.error !== undefined) this.#logbook.noteFailedStep();
       onEnd({ unsaved, index: copies === 1 ? index : undefined });
     };
     this.#insist(`step ${step.name}`, send).then(onSaved, (error: unknown) => {
@@ -137,16 +152,20 @@ export class StepWriter {
     });
   }
 
-  /** If the order can't be read, rejects the steps and returns none. */
-  async #inLogbookOrder(saved: readonly Saved[]): Promise<readonly Saved[]> {
+  /** Ends a group whose positions only the logbook knows. If that can't be read, rejects the steps. */
+  async #readUpTo(saved: readonly Saved[]): Promise<void> {
     const { attempt, client } = this.#parts;
-    const names = saved.map(({ unsaved }) => unsaved.step.name);
+    const read = async (): Promise<readonly LoadedStep[]> => {
+      const { items } = await client.steps.load(attempt.task, client.closed, this.#logbook.size);
+      if (saved.every(({ unsaved }) => items.some(({ name }) => name === unsaved.step.name))) return items;
+      throw new QuorateError(failure('unavailable', 'the node has yet to apply the saved steps'));
+    };
     try {
-      const order = await this.#insist(`step ${names[0]}`, () => client.steps.order(attempt.task, names, this.#steps));
-      return saved.toSorted((a, b) => order.indexOf(a.unsaved.step.name) - order.indexOf(b.unsaved.step.name));
+      this.#add(await this.#insist(`step ${saved[0]?.unsaved.step.name}`, read));
+      this.#endGroup(saved);
     } catch (error) {
       for (const { unsaved } of saved) unsaved.reject(error);
-      return [];
+      this.#advance();
     }
   }
 

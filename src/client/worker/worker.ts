@@ -108,8 +108,8 @@ export class Worker {
     handler: TypedHandler<NoInfer<Payload>, NoInfer<Returned>>,
   ): this;
   /** The type `*` handles all tasks that have no handler of their own. */
-  onTask(type: string, handler: TaskHandler): this;
-  onTask(type: string | TaskDefinition, handler: TaskHandler, options?: unknown): this {
+  onTask(type: string, handler: TypedHandler<unknown, unknown>): this;
+  onTask(type: string | TaskDefinition, handler: TypedHandler<unknown, unknown>, options?: unknown): this {
     checkHandler(handler, options);
     const { surroundings } = this.#client;
     const awaiting = demandingAwaits(handler, surroundings);

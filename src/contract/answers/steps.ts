@@ -1,8 +1,16 @@
 import * as z from 'zod';
-import { stepKinds } from '../../core/steps.ts';
+import { stepKinds, waitKinds } from '../../core/steps.ts';
 import { answerParts } from './parts.ts';
 
 const { text, date, named, gaps } = answerParts;
+
+const openWait = z.object({
+  name: text,
+  kind: z.enum(waitKinds),
+  names: z.array(text).describe("of its signals or spawns, or the id of a call's child"),
+  startedAt: date,
+  until: date.optional(),
+});
 
 export const stepsAnswer = named(
   'TaskSteps',
@@ -25,16 +33,8 @@ export const stepsAnswer = named(
       .optional()
       .describe('the failed attempts of unsaved steps'),
     saved: z.unknown().optional().describe('its checkpoint'),
-    wait: z
-      .object({
-        name: text,
-        kind: z.enum(['sleep', 'signal', 'join', 'race']),
-        names: z.array(text),
-        startedAt: date,
-        until: date.optional(),
-      })
-      .optional()
-      .describe('its open wait, with the names of signals or spawns'),
+    wait: openWait.optional().describe('the first of `waits`'),
+    waits: z.array(openWait).optional().describe('its open waits, the oldest first'),
     signals: z.array(z.object({ name: text, value: z.unknown(), sentAt: date })).describe('those that no wait has taken'),
     children: z.array(z.object({ id: text, spawn: text, ended: text.optional().describe('the state of its first end') })),
     gaps,

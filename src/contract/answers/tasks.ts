@@ -55,6 +55,7 @@ export const taskAnswerFields = {
   key: text.optional(),
   inOrder: z.boolean().optional(),
   parent: text.optional().describe('the task that has spawned it'),
+  call: text.optional().describe('the name of the call with which its parent has made it'),
   race: z.array(text).optional(),
   runners: z.array(text).optional().describe('the tasks that run its race, in the order of the capabilities'),
   winner: text.optional().describe('the runner whose result, output and files it has'),

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FatalTaskError, type StepRun, type TaskContext } from '../../client/index.ts';
-import { stepNotesOf } from '../../client/worker/handler-call.ts';
+import { holdRun, stepNotesOf } from '../../client/worker/handler-call.ts';
 import { messageOf } from '../../core/errors.ts';
 import { landingType } from '../../core/landing.ts';
 import { withdrawalOf } from '../../core/steps.ts';
@@ -11,7 +11,16 @@ import { reportable } from '../execution/execution.ts';
 import type { UsageMeter } from '../execution/usage-meter.ts';
 import { leakText, type SecretValues } from '../process/secret-values.ts';
 import type { BackgroundSteps } from './background-steps.ts';
-import { endSchema, type StepCall, type StepEnd, type StepLink, type StepReply, stepRequestSchema, stdoutOfValue } from './step-link.ts';
+import {
+  type ChildBody,
+  endSchema,
+  type StepCall,
+  type StepEnd,
+  type StepLink,
+  type StepReply,
+  stepRequestSchema,
+  stdoutOfValue,
+} from './step-link.ts';
 
 export interface CommandStepsParts {
   readonly context: TaskContext;
@@ -35,9 +44,21 @@ export interface CommandStepsParts {
 /** Saved with a step whose command has read its stdin to the end. */
 const drainedNote = 'read stdin';
 
+/** How long a wait with `&` keeps its task, so that the waits which the script begins beside it arrive. */
+const siblingsMs = 2000;
+/** How long a script may work outside steps after an answer, beside an open wait that may have lost a race. */
+const scriptPatienceMs = 60_000;
+const waitVerbs: ReadonlySet<string> = new Set(['sleep', 'wait', 'ask', 'call', 'join']);
+
+/** The tasks that a call submits; undefined if its verb submits none. */
+function tasksOf(call: StepCall): readonly ChildBody[] | undefined {
+  if (call.is === 'spawn') return call.tasks;
+  return call.is === 'call' || call.is === 'on-cancel' ? [call.task ?? []].flat() : undefined;
+}
+
 /** The worker submits a command's tasks with its own token. So it refuses those that need more than `submit`. */
 function excessOfRights(call: StepCall): string | undefined {
-  const tasks = call.is === 'spawn' ? call.tasks : call.is === 'on-cancel' && call.task !== null ? [call.task] : [];
+  const tasks = tasksOf(call) ?? [];
   if (tasks.some(({ type }) => type === landingType)) return 'a step starts no landing; a person does that with `quorate land`';
   const dated = tasks.map(({ id }) => String(id)).find((id) => scheduleOfTask(id) !== undefined);
   return dated && `the id ${dated} has the form of a schedule's tasks; choose another`;
@@ -50,6 +71,8 @@ export class CommandSteps {
   readonly #scopes = new Map<string, ReturnType<typeof AsyncLocalStorage.snapshot>>();
   /** A handler may use each name once, so the steps of earlier rounds are answered from here. */
   readonly #earlier: ReadonlyMap<string, Promise<unknown>>;
+  /** A call with `&` was answered, so a wait with `&` that arrives now may have lost a race already. */
+  #mayHaveWinner = false;
 
   constructor(parts: CommandStepsParts) {
     this.#parts = parts;
@@ -63,7 +86,7 @@ export class CommandSteps {
 
   async #replyOn(link: StepLink): Promise<StepReply> {
     const { call, within = '', isBackground = false } = await link.read(stepRequestSchema);
-    if ((call.is === 'spawn' || call.is === 'on-cancel') && !this.#parts.maySpawn)
+    if (tasksOf(call) !== undefined && !this.#parts.maySpawn)
       return { is: 'forbidden', why: 'the commands of this worker may not submit tasks; start `agent run` with --allow-spawn' };
     const excess = excessOfRights(call);
     if (excess !== undefined) return { is: 'forbidden', why: excess };
@@ -77,13 +100,26 @@ export class CommandSteps {
     if (!('name' in call)) return { is: 'value', value: await begin() };
     const name = call.is === 'on-cancel' && call.task === null ? withdrawalOf(call.name) : call.name;
     if (!this.#parts.background.admits(`${call.is} ${call.name}`)) return { is: 'error', why: 'the script of this step has ended' };
+    if (waitVerbs.has(call.is)) this.#onWait(isBackground);
     const outcome = this.#earlier.get(name) ?? begin();
     this.#parts.values.set(name, outcome);
+    const onOutcome = (): void => this.#onOutcome(isBackground);
+    outcome.then(onOutcome, onOutcome);
     const [end] = await Promise.allSettled([this.#parts.background.track(outcome, isBackground)]);
     const hasDrained = stepNotesOf(this.#parts.context).get(name) === drainedNote;
     return end.status === 'fulfilled'
       ? { is: 'value', value: end.value, hasDrained }
       : { is: 'error', why: messageOf(end.reason), hasDrained };
+  }
+
+  #onWait(isBackground: boolean): void {
+    this.#mayHaveWinner &&= isBackground;
+    if (!this.#mayHaveWinner) holdRun(this.#parts.context, isBackground ? siblingsMs : 0);
+  }
+
+  #onOutcome(isBackground: boolean): void {
+    this.#mayHaveWinner ||= isBackground;
+    holdRun(this.#parts.context, scriptPatienceMs);
   }
 
   async #call(call: StepCall, link: StepLink): Promise<unknown> {
@@ -99,6 +135,10 @@ export class CommandSteps {
         return context.waitFor(call.name, call.signals, { timeout: call.ms });
       case 'ask':
         return context.ask(call.name, call.question);
+      case 'call': {
+        const { type, payload, ...terms } = call.task;
+        return context.call(call.name, type, payload, terms);
+      }
       case 'spawn':
         return context.spawn(call.name, call.tasks, { detached: call.detached });
       case 'join':

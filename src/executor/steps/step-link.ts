@@ -14,6 +14,7 @@ const names = z.array(name).readonly();
 
 /** The worker checks its other fields. */
 export const childSchema = z.looseObject({ type: z.string() });
+export type ChildBody = z.infer<typeof childSchema>;
 
 const callSchema = z.discriminatedUnion('is', [
   z.object({ is: z.literal('run'), name, attempts: z.number().optional(), backoff: z.number().optional() }),
@@ -21,6 +22,7 @@ const callSchema = z.discriminatedUnion('is', [
   z.object({ is: z.literal('sleep'), name, ms: z.number() }),
   z.object({ is: z.literal('wait'), name, signals: names, ms: z.number().optional() }),
   z.object({ is: z.literal('ask'), name, question: z.string() }),
+  z.object({ is: z.literal('call'), name, task: childSchema }),
   z.object({ is: z.literal('spawn'), name, tasks: z.array(childSchema), detached: z.boolean() }),
   z.object({ is: z.literal('join'), name, spawns: names, first: z.boolean() }),
   z.object({ is: z.literal('save'), value: z.unknown(), stay: z.boolean() }),

@@ -438,7 +438,7 @@ export function claimed(
   const { correlation, traceparent, attemptTimeoutMs, logbook } = task.extras;
   if (logbook !== undefined)
     Object.assign(handed, {
-      steps: logbook.steps.length + logbook.retries.length,
+      steps: logbook.steps.length + logbook.retries.length + logbook.waits.length,
       hasCheckpoint: logbook.checkpoint !== undefined,
       rewinds: logbook.rewinds,
     });

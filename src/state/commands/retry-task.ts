@@ -114,7 +114,9 @@ export function forgetForRetry(context: ApplyContext, task: StoredTask, from: st
   // A race gets new runners.
   const logbook =
     task.extras?.race === undefined ? task.extras?.logbook && logbookForRetry(task.extras.logbook, from, context.version) : undefined;
-  dismiss(context, task, logbookOf(task).children.slice(logbook?.children.length), 'step_forgotten');
+  const kept = new Set(logbook?.children);
+  const forgotten = logbookOf(task).children.filter((child) => !kept.has(child));
+  dismiss(context, task, forgotten, 'step_forgotten');
   return logbook;
 }
 
@@ -125,7 +127,7 @@ function logbookForRetry(logbook: Logbook, from: string | undefined, version: nu
     const count = steps.findIndex((step) => step.name === from);
     return amended(rewound(logbook, count), { retries: [], rewinds: rewinds + 1 });
   }
-  const failed = unansweredFailures(version < versionWith.parallelFailuresRetried ? steps.slice(-1) : steps);
+  const failed = unansweredFailures(version < versionWith.parallelFailuresRetried ? steps.slice(-1) : steps, logbook.children);
   // A later checkpoint may be the handler's answer to a failure.
   const { checkpoint } = failed[0] === undefined ? logbook : rewound(logbook, steps.indexOf(failed[0]));
   return amended(logbook, { steps: steps.filter((step) => !failed.includes(step)), retries: [], checkpoint });

@@ -82,8 +82,10 @@ function obstacleOf(context: ApplyContext, progress: readonly RowProgress[], fro
     const count = logbook.steps.findIndex((step) => step.name === from);
     const { children, ends } = count < 0 ? logbook : rewound(logbook, count);
     const ended = new Set(ends.map(({ id }) => id));
-    // The row would wait for this child forever.
-    const lost = children.find(({ id }) => !ended.has(id) && context.tasks.get(id)?.extras?.parent === undefined);
+    // The row would wait for this child forever. A call notices the loss when it opens again.
+    const lost = children.find(
+      ({ id, seen }) => seen === undefined && !ended.has(id) && context.tasks.get(id)?.extras?.parent === undefined,
+    );
     if (lost !== undefined)
       return refused('unknown_task', `its child ${lost.id} has ended after it, and was removed; retry it from the step ${lost.spawn}`);
     length += logbook.length;

@@ -1,4 +1,4 @@
-import { amended, stepNamed } from '../../tasks/logbook.ts';
+import { stepNamed, withoutWaits } from '../../tasks/logbook.ts';
 import { passedOn } from '../../tasks/passing.ts';
 import { isWaiting, logbookOf } from '../../tasks/task.ts';
 import { become } from '../../tasks/transitions.ts';
@@ -9,7 +9,7 @@ import { taskAccepted, unknownTask, wrongState } from '../apply-context.ts';
 import { forgetForRetry, unknownStep } from './retry-task.ts';
 
 /**
- * A waiting task forgets the step `from`, all later steps and its open wait. It has all its attempts again, and any
+ * A waiting task forgets the step `from`, all later steps and its open waits. It has all its attempts again, and any
  * agent may take it. It keeps its turn, its deadline and its approval.
  */
 export const rewindTask = command({
@@ -30,7 +30,7 @@ export const rewindTask = command({
     if (!isWaiting(task.state)) return wrongState(task);
     if (stepNamed(logbookOf(task), from) === undefined) return unknownStep(id, from);
     const kept = forgetForRetry(context, task, from);
-    const logbook = kept && amended(kept, { wait: undefined });
+    const logbook = kept && withoutWaits(kept);
     const extras = { ...task.extras, logbook, attemptsBefore: task.attempt };
     const wakes = task.state === 'blocked' && !isBlocked(context, task.with({ extras }));
     const rewound = task.with({ extras: wakes ? { ...extras, wokenTs: context.ts } : extras });

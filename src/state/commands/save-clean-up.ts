@@ -8,7 +8,7 @@ import { command } from '../command.ts';
 import { list, stepName } from '../field.ts';
 import { isRefusal } from '../holding.ts';
 import { type CommandOutcome, type ApplyContext, refused } from '../apply-context.ts';
-import { afterProgress, lackInLogbook, saving, savingAccepted, seenField, stepConflict, writableTask, writeLogbook } from '../saving.ts';
+import { afterProgress, obstacleToStep, saving, savingAccepted, seenField, stepConflict, writableTask, writeLogbook } from '../saving.ts';
 import { type Submission, submissionText, taskFields } from '../work-fields.ts';
 import { inheriting, spawningFacts } from './spawn-tasks.ts';
 
@@ -39,7 +39,7 @@ export const saveCleanUp = command({
     if ('ok' in added) return added;
     const step: SavedStep = { name, kind: 'cleanup', value, error: undefined, fence, startedTs: context.ts, endedTs: context.ts, seen };
     const next = amended(logbook, { steps: [...logbook.steps, step], cleanUps: logbook.cleanUps.concat(added) });
-    const lack = lackInLogbook(context, task, next, `step ${name}`);
+    const lack = obstacleToStep(context, task, next, name);
     if (lack !== undefined) return lack;
     writeLogbook(context, task, afterProgress(task, next));
     emitStep(context, task);

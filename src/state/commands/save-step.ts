@@ -8,7 +8,7 @@ import { optional, since, stepName, text, whole } from '../field.ts';
 import { isRefusal } from '../holding.ts';
 import {
   afterProgress,
-  lackInLogbook,
+  obstacleToStep,
   saving,
   savingAccepted,
   savingFacts,
@@ -49,7 +49,7 @@ export const saveStep = command({
     const startedTs = Math.max(context.ts - given.ms, task.assignedTs ?? 0);
     const step: SavedStep = { name: given.name, kind: 'run', value, error, fence, startedTs, endedTs: context.ts, seen, note };
     const next = amended(logbook, { steps: [...logbook.steps, step], retries: logbook.retries.filter(({ name }) => name !== step.name) });
-    const lack = lackInLogbook(context, task, next, `step ${step.name}`);
+    const lack = obstacleToStep(context, task, next, step.name);
     if (lack !== undefined) return lack;
     writeLogbook(context, task, afterProgress(task, next));
     emitStep(context, task);

@@ -1,7 +1,8 @@
 import { stepLimits } from '../../core/steps.ts';
-import { afterWait, amended } from '../../tasks/logbook.ts';
+import { amended } from '../../tasks/logbook.ts';
 import { isTerminal, logbookOf } from '../../tasks/task.ts';
-import { wakeIfDue } from '../../tasks/transitions.ts';
+import { endDueWaits } from '../../tasks/transitions.ts';
+import { waitForSignal } from '../../tasks/wait-ends.ts';
 import { command } from '../command.ts';
 import { stepName, taskName, text } from '../field.ts';
 import { refused, taskAccepted, unknownTask, wrongState } from '../apply-context.ts';
@@ -31,7 +32,8 @@ export const signalTask = command({
     const before = logbookOf(task);
     const logbook = amended(before, { inbox: [...before.inbox, { name: signal.name, value: signal.value, ts }] });
     // The awaited signal always gets through, whatever others have filled the inbox.
-    const staysUnread = (afterWait(logbook, ts) ?? logbook).inbox.length > before.inbox.length;
+    const wait = waitForSignal(logbook, signal.name);
+    const staysUnread = wait === undefined;
     if (
       staysUnread &&
       (logbook.inbox.length > stepLimits.unreadSignals || lackInLogbook(context, task, logbook, 'the signal') !== undefined)
@@ -41,7 +43,7 @@ export const signalTask = command({
         `task ${task.id} has no room for more unread signals: it has ${before.inbox.length} of at most ${stepLimits.unreadSignals}`,
       );
     tasks.move(task, { extras: { ...task.extras, logbook } });
-    wakeIfDue(context, task);
+    endDueWaits(context, task, staysUnread ? [] : [wait]);
     return taskAccepted(task);
   },
 });

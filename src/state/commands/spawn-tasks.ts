@@ -5,7 +5,7 @@ import type { StoredTask } from '../../tasks/stored-task.ts';
 import { emitStep } from '../../tasks/task-apply-context.ts';
 import { optionsWith, pickOptions, type TaskOptions } from '../../tasks/task-options.ts';
 import { logbookOf, type ParentLink } from '../../tasks/task.ts';
-import { admit } from '../admission.ts';
+import { admit, type Parentage } from '../admission.ts';
 import { command } from '../command.ts';
 import { flag, list, stepName } from '../field.ts';
 import { type Holding, isRefusal } from '../holding.ts';
@@ -13,7 +13,7 @@ import { flawOfTasks } from '../input-rules.ts';
 import { type CommandOutcome, type ApplyContext, refused, wrongState } from '../apply-context.ts';
 import {
   afterProgress,
-  lackInLogbook,
+  obstacleToStep,
   saving,
   savingAccepted,
   savingFacts,
@@ -76,22 +76,32 @@ export const spawnTasks = command({
     const children = [...logbook.children, ...tasks.map(({ task: id }) => ({ id, spawn }))];
     const next = amended(logbook, { steps: [...logbook.steps, step], children });
     const link = { ...linkTo(context, parent), ...(given.detached && { level: 0, batch: undefined }) };
-    const added =
-      excessOfFamily(context, parent, link, tasks.length) ??
-      flawOfChildren(context, parent, link, tasks) ??
-      excessOfTied(context, tasks) ??
-      lackInLogbook(context, parent, next, `step ${spawn}`) ??
-      admit(
-        context,
-        tasks.map((child) => inheriting(parent, child)),
-        { link, turnTs: given.detached ? context.ts : parent.notBeforeTs },
-      );
+    const parentage = { link, turnTs: given.detached ? context.ts : parent.notBeforeTs };
+    const added = addChildren(context, parent, tasks, parentage, obstacleToStep(context, parent, next, spawn));
     if ('ok' in added) return added;
     writeLogbook(context, parent, afterProgress(parent, next));
     emitStep(context, parent);
     return savingAccepted(context, parent, usage);
   },
 });
+
+/** Adds all children or none. `lack` is the rejection of the logbook that lists them, if there is one. */
+export const addChildren = (
+  context: ApplyContext,
+  parent: StoredTask,
+  children: readonly Submission[],
+  parentage: Parentage,
+  lack: CommandOutcome | undefined,
+): CommandOutcome | readonly StoredTask[] =>
+  excessOfFamily(context, parent, parentage.link, children.length) ??
+  flawOfChildren(context, parent, parentage.link, children) ??
+  excessOfTied(context, children) ??
+  lack ??
+  admit(
+    context,
+    children.map((child) => inheriting(parent, child)),
+    parentage,
+  );
 
 const childOptions = optionsWith('child', true);
 

@@ -4,8 +4,8 @@ import { dueForRemoval, nextForgotten } from '../../tasks/retention.ts';
 import { submitCleanUps } from '../cleaning-up.ts';
 import { done, type ApplyContext } from '../apply-context.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
-import { timeoutTsOf } from '../../tasks/task.ts';
-import { become, cancel, end, purge, purgeExcess, wakeIfDue } from '../../tasks/transitions.ts';
+import { logbookOf, timeoutTsOf } from '../../tasks/task.ts';
+import { become, cancel, end, endDueWaits, purge, purgeExcess } from '../../tasks/transitions.ts';
 import { movesOfEnd, passOnEnds } from '../../tasks/unblocking.ts';
 import { timeOut } from '../failing.ts';
 import { expireAgents, expireMessages, expireReservations } from '../lapses.ts';
@@ -76,11 +76,10 @@ export const tick = command({
 
 function moveDue(context: ApplyContext, task: StoredTask): void {
   if (task.extras?.dismissal !== undefined) return cancel(context, task, task.extras.dismissal);
+  const expires = task.state === 'blocked' && (task.deadlineTs ?? Infinity) <= context.ts;
+  if (logbookOf(task).dueTs <= context.ts && !expires) return endDueWaits(context, task);
   switch (task.state) {
     case 'blocked':
-      if ((task.deadlineTs ?? Infinity) <= context.ts) end(context, task, 'expired', {}, 'deadline');
-      else wakeIfDue(context, task);
-      break;
     case 'pending':
       end(context, task, 'expired', {}, 'deadline');
       break;

@@ -1,5 +1,5 @@
 import { agentId, taskId } from '../../core/ids.ts';
-import { stepKinds } from '../../core/steps.ts';
+import { stepKinds, waitKinds } from '../../core/steps.ts';
 import { amended, emptyLogbook, type Logbook } from '../../tasks/logbook.ts';
 import { readSubmissionText } from '../work-fields.ts';
 import { asNumber, asText, RecordFields, type SnapshotRecord, trimmed } from './snapshot-fields.ts';
@@ -12,7 +12,8 @@ export function* logbookRecords({
   ends,
   retries,
   cleanUps,
-  wait,
+  waits,
+  isSuspended,
   checkpoint,
   rewinds,
 }: Logbook): Generator<SnapshotRecord> {
@@ -20,12 +21,24 @@ export function* logbookRecords({
   for (const { name, kind, value, error, fence, startedTs, endedTs, seen, note } of steps)
     yield ['logbook', 'step', name, kind, value, error ?? null, fence, startedTs, endedTs, ...trimmed([seen ?? null, note ?? null])];
   for (const { name, value, ts } of inbox) yield ['logbook', 'signal', name, value, ts];
-  for (const { id, spawn } of children) yield ['logbook', 'child', id, spawn];
+  for (const { id, spawn, seen } of children) yield ['logbook', 'child', id, spawn, ...trimmed([seen ?? null])];
   for (const { id, state, result, error, agent } of ends)
     yield ['logbook', 'end', id, state, result ?? null, error ?? null, ...trimmed([agent ?? null])];
   for (const { name, attempts, error } of retries) yield ['logbook', 'retry', name, attempts, error];
   for (const { step, submission, isSubmitted } of cleanUps) yield ['logbook', 'cleanup', step, submission, isSubmitted];
-  if (wait !== undefined) yield ['logbook', 'wait', wait.name, wait.kind, wait.names, wait.fence, wait.startedTs, wait.untilTs ?? null];
+  for (const wait of waits)
+    yield [
+      'logbook',
+      'wait',
+      wait.name,
+      wait.kind,
+      wait.names,
+      wait.fence,
+      wait.startedTs,
+      wait.untilTs ?? null,
+      ...trimmed([wait.seen ?? null]),
+    ];
+  if (waits.length > 0 && !isSuspended) yield ['logbook', 'awake'];
   if (checkpoint !== undefined)
     yield ['logbook', 'checkpoint', checkpoint.value, checkpoint.fence, checkpoint.seq, checkpoint.steps, checkpoint.stay];
 }
@@ -35,14 +48,16 @@ export function readLogbook(records: readonly SnapshotRecord[]): Logbook {
   const all = <Entry>(part: string, read: (fields: RecordFields) => Entry): readonly Entry[] =>
     records.filter((record) => record[1] === part).map((record) => read(new RecordFields(record.slice(2))));
   const [rewinds = 0] = all('rewinds', asNumber);
-  const [wait] = all('wait', (fields) => ({
+  const waits = all('wait', (fields) => ({
     name: fields.text(),
-    kind: fields.word(['sleep', 'signal', 'join', 'race']),
+    kind: fields.word(waitKinds),
     names: fields.texts(),
     fence: fields.number(),
     startedTs: fields.number(),
     untilTs: fields.maybe(asNumber),
+    seen: fields.maybe(asNumber),
   }));
+  const isSuspended = waits.length > 0 && !records.some((record) => record[1] === 'awake');
   const [checkpoint] = all('checkpoint', (fields) => ({
     value: fields.text(),
     fence: fields.number(),
@@ -62,7 +77,7 @@ export function readLogbook(records: readonly SnapshotRecord[]): Logbook {
     note: fields.maybe(asText),
   }));
   const inbox = all('signal', (fields) => ({ name: fields.text(), value: fields.text(), ts: fields.number() }));
-  const children = all('child', (fields) => ({ id: taskId(fields.text()), spawn: fields.text() }));
+  const children = all('child', (fields) => ({ id: taskId(fields.text()), spawn: fields.text(), seen: fields.maybe(asNumber) }));
   const ends = all('end', (fields) => ({
     id: taskId(fields.text()),
     state: fields.taskState(),
@@ -74,5 +89,5 @@ export function readLogbook(records: readonly SnapshotRecord[]): Logbook {
   const cleanUps = all('cleanup', (fields) => ({ step: fields.text(), submission: fields.text(), isSubmitted: fields.boolean() }));
   // A malformed one must fail here, and not in the `Tick` that submits it.
   for (const { submission } of cleanUps) readSubmissionText(submission);
-  return amended(emptyLogbook, { steps, inbox, children, ends, retries, cleanUps, wait, checkpoint, rewinds });
+  return amended(emptyLogbook, { steps, inbox, children, ends, retries, cleanUps, waits, isSuspended, checkpoint, rewinds });
 }

@@ -248,7 +248,8 @@ function writeFamily({
   pickedBy,
   unreported,
 }: TaskExtras): SnapshotRecord | null {
-  const link = parent === undefined ? null : [parent.id, parent.level, parent.payer ?? null, parent.batch ?? null];
+  const link =
+    parent === undefined ? null : [parent.id, parent.level, parent.payer ?? null, parent.batch ?? null, ...trimmed([parent.call ?? null])];
   const fields = trimmed([
     attemptsBefore ?? null,
     wokenTs ?? null,
@@ -272,6 +273,7 @@ const readFamily = (fields: RecordFields): TaskExtras => ({
     level: link.number(),
     payer: link.maybe(() => taskId(link.text())),
     batch: link.maybe(asText),
+    call: link.maybe(asText),
   })),
   dismissal: fields.maybe(() => fields.word(dismissals)),
   charged: fields.maybe(asAmounts),

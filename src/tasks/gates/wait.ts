@@ -1,24 +1,35 @@
-import { defined } from '../../core/assert.ts';
 import { taskArgument } from '../../core/ids.ts';
 import { stepArgument, withoutBuiltIn } from '../../core/steps.ts';
 import { maxTakerLookups } from '../limits.ts';
-import { joinedChildren, type OpenWait } from '../logbook.ts';
+import type { OpenWait } from '../logbook.ts';
 import { isWaiting, logbookOf, type Task } from '../task.ts';
+import { joinedChildren } from '../wait-ends.ts';
 import { firstOf, type GateReason, type GateTables, quoted, spanText, type TaskGate, whereText } from './gate.ts';
 
-/** Closed while the task's handler sleeps, or waits for a signal or for children. A race waits for its runners. */
+/** How many of a task's open waits its reason describes. */
+const maxDescribed = 3;
+
+/** Closed while the task's handler sleeps, or waits for signals or for children. A race waits for its runners. */
 export const waitGate: TaskGate = {
   name: 'wait',
-  isClosed: (_tables, { extras }) => extras?.logbook?.wait !== undefined,
+  isClosed: (_tables, { extras }) => extras?.logbook?.isSuspended === true,
   why(tables, task, ts) {
-    const wait = defined(logbookOf(task).wait, 'the gate is closed');
     if (task.extras?.race !== undefined) return awaitedRunners(tables, task, ts);
-    const left = wait.untilTs === undefined ? undefined : spanText(wait.untilTs - ts);
-    if (wait.kind === 'sleep') return { detail: `step ${wait.name} sleeps for ${left} more` };
-    const { detail, next } = wait.kind === 'signal' ? awaitedSignal(task, wait) : awaitedChildren(tables, task, wait, ts);
-    return { detail: `step ${wait.name} waits for ${detail}${left === undefined ? '' : `, at most ${left} more`}`, next };
+    const { waits } = logbookOf(task);
+    // The newest, because the older ones may have lost a race.
+    const reasons = waits.slice(-maxDescribed).map((wait) => reasonOf(tables, task, wait, ts));
+    const details = reasons.map(({ detail }) => detail);
+    if (waits.length > maxDescribed) details.push(`and ${waits.length - maxDescribed} more, which quorate task steps lists`);
+    return { detail: details.join('; '), next: reasons.findLast(({ next }) => next !== undefined)?.next };
   },
 };
+
+function reasonOf(tables: GateTables, task: Task, wait: OpenWait, ts: number): GateReason {
+  const left = wait.untilTs === undefined ? undefined : spanText(wait.untilTs - ts);
+  if (wait.kind === 'sleep') return { detail: `step ${wait.name} sleeps for ${left} more` };
+  const { detail, next } = wait.kind === 'signal' ? awaitedSignal(task, wait) : awaitedChildren(tables, task, wait, ts);
+  return { detail: `step ${wait.name} waits for ${detail}${left === undefined ? '' : `, at most ${left} more`}`, next };
+}
 
 function awaitedSignal(task: Task, { names }: OpenWait): GateReason {
   const unread = [...new Set(logbookOf(task).inbox.map(({ name }) => name))];
@@ -54,7 +65,10 @@ function awaitedChildren({ tasks }: GateTables, task: Task, wait: OpenWait, ts: 
       detail: `the answer of a person${quoted(' to ', first.extras?.title)}`,
       next: `quorate answer ${taskArgument(first.id)} TEXT`,
     };
-  const which = `${wait.kind === 'race' ? 'the first success of ' : ''}${open.length} of its ${all.length} children`;
+  const which =
+    wait.kind === 'call'
+      ? 'its child'
+      : `${wait.kind === 'race' ? 'the first success of ' : ''}${open.length} of its ${all.length} children`;
   return {
     detail: `${which}: ${firstOf(open, (child) => `${child.id} (${whereText(child, ts)})`)}`,
     next: `quorate explain task ${taskArgument(first.id)}`,

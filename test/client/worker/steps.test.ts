@@ -143,7 +143,7 @@ describe('client: the steps of a handler', () => {
       { leaseMs: 1000 },
     );
 
-    expect([task()?.state, ran]).to.deep.equal(['blocked', [['slow']]]);
+    expect([task()?.state, ran]).to.deep.equal(['blocked', ['next', ['slow', 'next']]]);
   });
 
   it('come back in several pages, with the checkpoint', async () => {
@@ -350,7 +350,6 @@ describe('client: the steps of a handler', () => {
     'its backoff needs attempts': (ctx) => ctx.step('a', () => 1, { backoff: 1 }),
     'there is no clean-up task a': (ctx) => ctx.onCancel('a', null),
     'there is no queue gone': (ctx) => ctx.onCancel('a', { type: 't', queue: 'gone' }),
-    'the waits a and b are open at once': (ctx) => Promise.race([ctx.sleep('a', 1), ctx.waitFor('b')]),
     'step b is inside step a': (ctx) => ctx.step('a', () => delay(1).then(() => ctx.sleep('b', 1))),
     "step a can't be saved: the value is 293 KiB": (ctx) => ctx.step('a', () => 'x'.repeat(300_000)),
     'its time is soon': (ctx) => ctx.sleep('a', 'soon'),

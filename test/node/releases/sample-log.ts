@@ -127,7 +127,16 @@ function addSteps(log: Writer): void {
     { op: 'SaveCleanUp', ...held, name: 'refund', tasks: [work('refund-1')] },
     { op: 'SaveCheckpoint', ...held, value: '["hello"]', seq: 1, stay: true },
     { op: 'SpawnTasks', ...held, name: 'mails', detached: false, tasks: [work('child-1'), work('child-2')] },
-    { op: 'WaitTask', ...held, name: 'sent', kind: 'join', names: ['mails'], ms: dayMs },
+    {
+      op: 'OpenWaits',
+      ...held,
+      waits: [
+        { name: 'sent', kind: 'join', names: ['mails'], ms: dayMs, seen: 4 },
+        { name: 'survey', kind: 'call', names: [], ms: undefined, seen: 4 },
+      ],
+      tasks: [work('child-3')],
+    },
+    { op: 'SuspendTask', ...held, steps: 1000 },
     { op: 'CancelTask', task: taskId('child-1') },
     { op: 'SignalTask', task: held.task, name: 'packed', value: '"X1"' },
     { op: 'PutTaskBudget', task: held.task, budget: { usd: 1 } },

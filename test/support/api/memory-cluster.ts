@@ -329,6 +329,15 @@ export class MemoryCluster implements Surroundings {
       logTs: () => this.state.ts,
       progressOf: () => undefined,
       history: { lookup: () => Promise.reject(new Error('there is no history here')) },
+      waitForSteps: (task, count, waitMs, signal) => {
+        const hasNews = (): boolean => (this.state.tasks.get(task)?.extras?.logbook?.steps.length ?? Infinity) > count;
+        const watch = (end: () => void): (() => void) => {
+          const hear = (): void => (hasNews() ? end() : undefined);
+          this.#listeners.add(hear);
+          return () => this.#listeners.delete(hear);
+        };
+        return waitUntil(this, watch, hasNews() ? 0 : waitMs, signal);
+      },
       watchTask: (task, look) => {
         const hear = (events: readonly StateEvent[]): void => {
           if (node.refusal === undefined && events.some((event) => event.kind === 'task' && event.task === task)) look(false);

@@ -64,11 +64,14 @@ export const sign = (_: null, message: Uint8Array, key: Key): Uint8Array => ed25
 export const verify = (_: null, message: Uint8Array, key: Key, signature: Uint8Array): boolean =>
   ed25519.verify(signature, message, rawOf(key), { zip215: false });
 
-// node:async_hooks. It only tells a handler that its steps are nested, and those of the simulator never are.
+// node:async_hooks. It only finds nested steps and work outside steps. The simulator's handlers have neither.
 export class AsyncLocalStorage {
   readonly getStore = (): undefined => undefined;
   readonly run = <Given, Value>(_store: unknown, job: (given: Given) => Value, given: Given): Value => job(given);
 }
+
+// node:v8. It only finds work outside steps.
+export const promiseHooks = { createHook: () => (): void => {} };
 
 // node:zlib
 const crcTable = Uint32Array.from({ length: 256 }, (_, byte) => {
