@@ -41,7 +41,7 @@ const taskOf = (type: 'order' | 'offer' | 'release'): TaskSubmission => ({
 });
 
 /**
- * Production workers whose handlers use steps, waits and children, beside an agent that knows none of that. One
+ * Production workers whose handlers use steps, calls, combined waits and children, beside an agent that knows none of that. One
  * client submits orders, signals them, raises their budgets and retries them from a step.
  */
 export class StepWorkers {
@@ -120,10 +120,50 @@ export class StepWorkers {
     await context.sleep('cool-off', below(500));
     const signal = await context.waitFor('parcel', 'packed', { timeout: below(2) === 0 ? below(500) : undefined });
     this.#expect(id, [context.saved, signal?.value ?? id], [id, id]);
+    if (/[02468]$/.test(id)) await this.#callOffers(id, context, step);
+    else await this.#joinOffers(id, context);
+    await step('ship');
+  }
+
+  /** The first wait for the signal may lose its race, and stay open beside the second. */
+  async #callOffers(id: string, context: TaskContext, step: (name: string) => Promise<void>): Promise<void> {
+    const { steps, below } = this.#ports;
+    const { type, payload, ...terms } = taskOf('offer');
+    const offers = ['offer a', 'offer b'].map((name) => [name, context.call(name, type, payload, terms)] as const);
+    const rivals = new Map<string, Promise<unknown>>([
+      ['patience', context.sleep('patience', below(400))],
+      ['hurry', context.waitFor('hurry', 'packed')],
+      ['pack', step('pack')],
+      ...offers,
+    ]);
+    const winner = await Promise.race(
+      [...rivals].map(([name, outcome]) =>
+        outcome.then(
+          () => name,
+          () => name,
+        ),
+      ),
+    );
+    const stepState = steps.stepModel.of(id);
+    if (!context.signal.aborted && stepState?.isHeldUnder(context.fence) === true) {
+      const first = stepState.steps.find(({ name }) => rivals.has(name))?.name;
+      this.#check(() =>
+        hold(winner === first, 'one-winner-per-race', () => `${winner} wins a race of ${id}, although ${first} has ended first`),
+      );
+    }
+    const pickedUp = context.waitFor('pick-up', 'packed', { timeout: below(500) });
+    const [ends] = await Promise.all([Promise.allSettled(offers.map(([, outcome]) => outcome)), pickedUp]);
+    for (const [at, end] of ends.entries()) {
+      const child = stepState?.children.find(({ link }) => link?.spawn === offers[at]?.[0]);
+      if (end.status === 'fulfilled' && stepState?.isHeldUnder(context.fence) === true) this.#expect(id, end.value, child?.id);
+    }
+  }
+
+  async #joinOffers(id: string, context: TaskContext): Promise<void> {
+    const { below } = this.#ports;
     const children = await context.spawn('offers', [taskOf('offer'), taskOf('offer')]);
     for (const child of await context.join('best', 'offers', { first: below(2) === 0 }))
       this.#expect(id, [children.includes(child.id), child.result], [true, child.state === 'succeeded' ? child.id : undefined]);
-    await step('ship');
   }
 
   async #step(id: string, context: TaskContext, name: string, disturb: () => void): Promise<void> {

@@ -1,3 +1,4 @@
+import { promiseHooks } from 'node:v8';
 import { QuorateClient } from '../../src/client/client.ts';
 import type { TaskHandler } from '../../src/client/worker/handler.ts';
 import type { HttpAnswer, HttpInit } from '../../src/client/link/secure-fetch.ts';
@@ -62,6 +63,7 @@ export class Life implements Host {
         id: () => `${prefix}-${++this.#ids}`,
         random: () => this.random(),
         watched: (handler) => watched(handler, this),
+        promiseHooks,
       },
     );
   }

@@ -1,5 +1,6 @@
 import { randomFillSync } from 'node:crypto';
 import { hostname, uptime } from 'node:os';
+import { promiseHooks } from 'node:v8';
 import { takeBackRequire } from './link/lent-require.ts';
 import { type ClientOptions, WebSocket } from 'ws';
 import type { Timers } from '../core/clock.ts';
@@ -42,6 +43,8 @@ export interface Surroundings extends Timers {
   readonly processName?: string;
   /** A simulator has none, because paths and line numbers would change its runs. */
   readonly stackOf?: (error: Error) => string | undefined;
+  /** Shows a handler's work outside steps (`worker/own-work.ts`). A simulator that also runs in a browser has none. */
+  readonly promiseHooks?: Pick<typeof promiseHooks, 'createHook'>;
 }
 
 /** How long a node may take to accept a connection. */
@@ -115,6 +118,7 @@ export const realSurroundings: Surroundings = {
   random: () => Math.random(),
   processName: `${hostname()}:${process.pid}`,
   stackOf: ({ stack }) => stack,
+  promiseHooks,
 };
 
 /** The same with certificates of the client's own choice. */

@@ -69,6 +69,15 @@ export const isStepName = (text: unknown): text is string =>
 /** The name of a step or signal as one word of a shell command. */
 export const stepArgument = (name: string): string => (isName(name) ? name : shellWord(name));
 
+/** The number of a task's attempt, for people. A wait gives its attempt back, and the task goes on in the same one. */
+export const shownAttempt = ({
+  attempt,
+  attemptsBefore,
+}: {
+  readonly attempt: number;
+  readonly attemptsBefore?: number | null | undefined;
+}): number => (attempt === attemptsBefore ? attempt + 1 : attempt);
+
 /** The name of the step that withdraws the clean-up task of this step. */
 export const withdrawalOf = (name: string): string => `${name}:withdrawn`;
 

@@ -11,6 +11,7 @@ import { addEnginesBench } from './engines.ts';
 import { addFleetBench } from './fleet.ts';
 import { addHistoryBench } from './history.ts';
 import { addModelBench } from './model.ts';
+import type { CallsFlags } from './calls.ts';
 import type { StepsFlags } from './steps.ts';
 import { addUpgradeBench } from './upgrade.ts';
 import { addWorkbookBench } from './workbook.ts';
@@ -206,6 +207,22 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
       const { stepsPerSecond, tasksPerSecond, commitsPerStep, idlePercent, sleepersAfterRestart } = figures;
       const sleep = `idle ${idlePercent[0]} % without sleepers and ${idlePercent[1]} % with them; ${sleepersAfterRestart} after a restart`;
       print(figures, `${stepsPerSecond} steps/s beside ${tasksPerSecond} tasks/s; ${commitsPerStep} commits a step; ${sleep}`);
+    });
+  bench
+    .command('calls')
+    .description('200 and 1,000 calls in one Promise.all, beside one spawn and join of 200 children')
+    .option('--rounds <n>', 'number of measurements of each', wholeNumber(1, 100), 9)
+    .option('--concurrency <n>', 'slots of the worker of the children', wholeNumber(1, 1000), 50)
+    .action(async (flags: CallsFlags) => {
+      const { benchCalls } = await import('./calls.ts');
+      const figures = await benchCalls(flags, context);
+      const { join200, calls200, calls1000 } = figures;
+      const lines = [
+        `a spawn and join of 200: ${join200.ms} ms`,
+        `200 calls: ${calls200.ms} ms in ${calls200.runs} runs, ${(calls200.ms / join200.ms).toFixed(2)} times the join`,
+        `1,000 calls: ${calls1000.ms} ms in ${calls1000.runs} runs, ${(calls1000.ms / calls200.ms).toFixed(2)} times 200 calls`,
+      ];
+      print(figures, lines.join('\n'));
     });
   bench
     .command('traces')

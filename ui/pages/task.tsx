@@ -1,3 +1,4 @@
+import { shownAttempt, withoutBuiltIn } from '../../src/core/steps.ts';
 import { useState } from 'preact/hooks';
 import { stepsCapability } from '../../src/core/steps.ts';
 import type { Task, TaskHistory } from '../data/answers.ts';
@@ -167,12 +168,12 @@ const Details = ({ task }: { readonly task: Task }) => (
         Waited: task.waitedMs !== undefined && duration(task.waitedMs),
         Cost: cost(task.spent),
         Budget: task.budget && `${cost(task.charged) || 'nothing'} of ${cost(task.budget)}`,
-        Attempt: `${task.attempt} of ${task.maxAttempts + (task.attemptsBefore ?? 0)}`,
+        Attempt: `${shownAttempt(task)} of ${task.maxAttempts + (task.attemptsBefore ?? 0)}`,
         Fence: task.fence,
         Lease: duration(task.leaseMs),
         'Attempt timeout': task.attemptTimeoutMs && duration(task.attemptTimeoutMs),
         Priority: task.priority,
-        Requires: task.requires.join(', '),
+        Requires: withoutBuiltIn(task.requires).join(', '),
         Race: task.race?.join(', '),
         Agreement: task.agree && `${task.agree} agents, on ${task.agreeOn?.join(', ') ?? 'the whole answer'}`,
         Swarm: task.swarm,

@@ -1,3 +1,4 @@
+import { shownAttempt } from '../../src/core/steps.ts';
 import { useRef, useState } from 'preact/hooks';
 import { withoutColours } from '../../src/contract/cause.ts';
 import { repositoryAmong } from '../../src/core/source.ts';
@@ -78,7 +79,7 @@ const cellsOf = (task: Listed) => [
   <Pill state={task.state} />,
   <AgentLink id={task.agent} />,
   <a href={linkTo('queues', task.queue)}>{task.queue}</a>,
-  task.attempt === 0 ? '' : task.attempt,
+  shownAttempt(task) || '',
   task.durationMs === undefined ? (
     task.assignedAt && <Since at={task.assignedAt} />
   ) : (

@@ -37,6 +37,7 @@ export const taskSchema = pickFields(
   'usage',
   'spent',
   'parent',
+  'call',
   'runners',
   'winner',
   'agreed',

@@ -1,3 +1,4 @@
+import { shownAttempt } from '../../../src/core/steps.ts';
 import { agreedText } from '../../../src/contract/agreement.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { outlastsTtl, patientLeaseMs } from '../../../src/core/patient-lease.ts';
@@ -142,7 +143,7 @@ export interface Agents {
 
 /** Explains the state of a task: its agent and fence, or what it waits for. */
 export function explainTask(task: TaskAnswer, agents: Agents, nowMs: number): Explanation {
-  const { id, type, state, attempt, maxAttempts, queue = 'default' } = task;
+  const { id, type, state, maxAttempts, queue = 'default' } = task;
   return {
     verdict: `task ${id} (${type}) is ${state}`,
     reasons: [
@@ -153,7 +154,7 @@ export function explainTask(task: TaskAnswer, agents: Agents, nowMs: number): Ex
       ...leaseOf(task, agents.holder),
       ...placeInLine(task),
       ...successorsOf(task),
-      `attempt ${attempt}${maxAttempts === undefined ? '' : ` of ${maxAttempts + (task.attemptsBefore ?? 0)}`}, priority ${task.priority}${queue === 'default' ? '' : `, queue ${queue}`}`,
+      `attempt ${shownAttempt(task)}${maxAttempts === undefined ? '' : ` of ${maxAttempts + (task.attemptsBefore ?? 0)}`}, priority ${task.priority}${queue === 'default' ? '' : `, queue ${queue}`}`,
       ...historyOf(task),
     ],
   };

@@ -1,3 +1,4 @@
+import { shownAttempt, withoutBuiltIn } from '../../../src/core/steps.ts';
 import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import { agreedText } from '../../../src/contract/agreement.ts';
@@ -287,7 +288,7 @@ function placeOf(task: TaskAnswer): string[] {
     ['labels', pairsText(task.labels)],
     ['after', after && `${few(after)}; after a failure: ${afterFailure}`],
     ['blocks', blocks && few(blocks)],
-    ['parent', task.parent],
+    ['parent', task.call ? `${task.parent}, by its call ${task.call}` : task.parent],
     ['to', task.to],
     ['race', task.race?.join(', ')],
     ['agree', task.agree === undefined ? undefined : `${task.agree} agents, on ${task.agreeOn?.join(', ') ?? 'the whole answer'}`],
@@ -332,9 +333,9 @@ function addList(task: Command, context: Context): void {
         item.id,
         item.type,
         item.state,
-        String(item.attempt),
+        String(shownAttempt(item)),
         item.agent ?? '-',
-        item.requires.join(',') || '-',
+        withoutBuiltIn(item.requires).join(',') || '-',
         item.queue ?? '-',
         item.waitsFor?.map(({ gate }) => gate).join(',') || '-',
         ...(hasPrompts ? [shortPrompt(item.payload) ?? '-'] : []),
@@ -389,6 +390,7 @@ function describe({
   type,
   state,
   attempt,
+  attemptsBefore,
   agent,
   winner,
   agreed,
@@ -401,7 +403,7 @@ function describe({
   stack,
 }: TaskAnswer): string {
   const facts = [
-    `task ${id}  ${type}  ${state}  attempt ${attempt}${typeof agent === 'string' ? `  agent ${agent}` : ''}`,
+    `task ${id}  ${type}  ${state}  attempt ${shownAttempt({ attempt, attemptsBefore })}${typeof agent === 'string' ? `  agent ${agent}` : ''}`,
     ...(winner === undefined ? [] : [`winner  ${winner}`]),
     ...(agreed === undefined ? [] : [`agreed  ${agreedText({ agreed, pickedBy })}`]),
     ...(model === undefined ? [] : [`model   ${model}`]),

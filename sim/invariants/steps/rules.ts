@@ -191,9 +191,9 @@ const childrenMatchSteps: StepRule = {
 const oneChildPerCall: StepRule = {
   onState({ id, children, waits }) {
     const calls = children.flatMap(({ link }) => (link?.seen === undefined ? [] : link.spawn));
-    hold(new Set(calls).size === calls.length, 'one-child-per-call', () => `${id} has children for the calls ${calls.join()}`);
+    hold(new Set(calls).size === calls.length, 'children-match-steps', () => `${id} has children for the calls ${calls.join()}`);
     const bare = waits.find(({ name, kind }) => kind === 'call' && !calls.includes(name));
-    hold(bare === undefined, 'one-child-per-call', () => `the call ${bare?.name} of ${id} has no child`);
+    hold(bare === undefined, 'children-match-steps', () => `the call ${bare?.name} of ${id} has no child`);
   },
 };
 

@@ -173,7 +173,7 @@ export function noteAwaited(context: TaskContext, name: string): void {
   call?.steps.onAwaited(name);
 }
 
-/** Keeps a task whose waits are open at its worker for this time from now. No promise shows what a script does. */
+/** Keeps a task at its worker for this time, or until its next wait. No promise shows a script's work. */
 export function holdRun(context: TaskContext, ms: number): void {
   const call: HandlerCall | undefined = Reflect.get(context, callKey);
   call?.steps.hold(ms);

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { promiseHooks } from 'node:v8';
+import type { Surroundings } from '../surroundings.ts';
 import type { Attempt } from './attempt.ts';
 
 // After `await Promise.race([call, sleep])` the loser stays open. If the handler then awaits a request of its own, only
@@ -49,7 +49,8 @@ export class OwnWork {
   }
 
   /** Notes the promises that the handler makes from now on. */
-  watch(): void {
+  watch({ promiseHooks }: Surroundings): void {
+    if (promiseHooks === undefined) return;
     stopHooks ??= promiseHooks.createHook(OwnWork.#hooks);
     watched.set(this.#attempt, this);
   }

@@ -63,7 +63,7 @@ export class StepWaits {
   onHanding(): void {
     if (this.#awaited.size === 0 || !this.#isRunning) return;
     this.#ownWorkUntilMs = this.#parts.client.surroundings.now() + ownWorkPatienceMs;
-    this.#ownWork.watch();
+    this.#ownWork.watch(this.#parts.client.surroundings);
     this.#wake();
   }
 
@@ -71,7 +71,7 @@ export class StepWaits {
   onAwaited(name: string): void {
     if (!this.#awaited.has(name)) return;
     this.#ownWork.forget();
-    this.#wake();
+    this.hold(0);
   }
 
   /** Resolves to the step that the wait becomes. `request` is called unless the wait is open already. */
@@ -98,7 +98,7 @@ export class StepWaits {
     this.#wake();
   }
 
-  /** Keeps the task at its worker for this time from now, for a handler whose work no promise shows. */
+  /** Keeps the task at its worker for this time, or until the next wait, if no promise shows the handler's work. */
   hold(ms: number): void {
     this.#heldUntilMs = this.#parts.client.surroundings.now() + ms;
     this.#wake();

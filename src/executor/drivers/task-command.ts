@@ -109,7 +109,10 @@ function runWithSteps(command: TaskCommand, execution: Execution, workspace: Wor
           workspace.onStart?.(family);
           background.onStart(family);
         },
-        onExit: () => background.onExit(),
+        onExit: () => {
+          background.onExit();
+          steps.onScriptEnded();
+        },
         onStdout(text) {
           watch?.onActivity();
           command.onStdout(text);

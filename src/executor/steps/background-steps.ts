@@ -45,8 +45,11 @@ export class BackgroundSteps {
   }
 
   /** Settles like the outcome of a call, once the call may be answered. */
-  async track<Value>(outcome: Promise<Value>, isBackground: boolean): Promise<Value> {
-    this.#open.add(outcome);
+  async track<Value>(
+    outcome: Promise<Value>,
+    { isBackground, isWait }: { readonly isBackground: boolean; readonly isWait: boolean },
+  ): Promise<Value> {
+    if (!isWait) this.#open.add(outcome);
     try {
       return await outcome;
     } finally {
@@ -56,7 +59,7 @@ export class BackgroundSteps {
   }
 
   /**
-   * Called after the script has succeeded. Waits for the calls that have lost a race, because the socket that they use
+   * Called after the script has succeeded. Waits for the steps that have lost a race, because the socket that they use
    * closes with the script's run.
    *
    * @throws FatalTaskError if the script has left another call behind.

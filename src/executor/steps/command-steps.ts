@@ -84,6 +84,11 @@ export class CommandSteps {
     link.send(await this.#replyOn(link).catch((error: unknown) => ({ is: 'error', why: messageOf(error) })));
   }
 
+  /** The waits that are still open have lost a race, and must not hold up the work after the script. */
+  onScriptEnded(): void {
+    if (this.#parts.values.size > 0) holdRun(this.#parts.context, Infinity);
+  }
+
   async #replyOn(link: StepLink): Promise<StepReply> {
     const { call, within = '', isBackground = false } = await link.read(stepRequestSchema);
     if (tasksOf(call) !== undefined && !this.#parts.maySpawn)
@@ -100,12 +105,13 @@ export class CommandSteps {
     if (!('name' in call)) return { is: 'value', value: await begin() };
     const name = call.is === 'on-cancel' && call.task === null ? withdrawalOf(call.name) : call.name;
     if (!this.#parts.background.admits(`${call.is} ${call.name}`)) return { is: 'error', why: 'the script of this step has ended' };
-    if (waitVerbs.has(call.is)) this.#onWait(isBackground);
     const outcome = this.#earlier.get(name) ?? begin();
     this.#parts.values.set(name, outcome);
+    const isWait = waitVerbs.has(call.is);
+    if (isWait) this.#onWait(isBackground);
     const onOutcome = (): void => this.#onOutcome(isBackground);
     outcome.then(onOutcome, onOutcome);
-    const [end] = await Promise.allSettled([this.#parts.background.track(outcome, isBackground)]);
+    const [end] = await Promise.allSettled([this.#parts.background.track(outcome, { isBackground, isWait })]);
     const hasDrained = stepNotesOf(this.#parts.context).get(name) === drainedNote;
     return end.status === 'fulfilled'
       ? { is: 'value', value: end.value, hasDrained }
@@ -114,7 +120,7 @@ export class CommandSteps {
 
   #onWait(isBackground: boolean): void {
     this.#mayHaveWinner &&= isBackground;
-    if (!this.#mayHaveWinner) holdRun(this.#parts.context, isBackground ? siblingsMs : 0);
+    if (isBackground) holdRun(this.#parts.context, this.#mayHaveWinner ? scriptPatienceMs : siblingsMs);
   }
 
   #onOutcome(isBackground: boolean): void {

@@ -24,17 +24,24 @@ export async function savedWorkOf(held: HeldWork, ask: Asker): Promise<{ readonl
   if (!hasSavedWork(held)) return {};
   const { saved, items } = await ask.get(stepsSchema, `${workPath(held.taskId)}/steps`, { fence: held.fence });
   const steps = [];
-  for (const step of items) steps.push(step.kind === 'join' ? { ...step, value: withPointers(step.value) } : step);
+  for (const step of items) steps.push({ ...step, value: withPointers(step) });
   return { saved, steps };
 }
 
-const joinSchema = z.array(z.looseObject({ id: z.string(), omitted: z.boolean().optional() })).nullable();
+const omitted = z.boolean().optional();
+const joinSchema = z.array(z.looseObject({ id: z.string(), omitted })).nullable();
+const callSchema = z.looseObject({ task: z.string(), omitted });
 
-/** Tells the model how to read the results of a join beyond 4 Mi characters. */
-const withPointers = (join: unknown): unknown =>
-  joinSchema
-    .parse(join)
-    ?.map((child) => (child.omitted === true ? Object.assign(child, { read: `call work with work: ${child.id}` }) : child)) ?? null;
+/** Tells the model how to read the results of joins and calls beyond 4 Mi characters. */
+function withPointers({ kind, value }: { readonly kind: string; readonly value?: unknown }): unknown {
+  if (kind === 'join') return joinSchema.parse(value)?.map((child) => withPointer(child, child.id)) ?? null;
+  if (kind !== 'call') return value;
+  const child = callSchema.parse(value);
+  return withPointer(child, child.task);
+}
+
+const withPointer = (child: { readonly omitted?: boolean | undefined }, id: string): unknown =>
+  child.omitted === true ? { ...child, read: `call work with work: ${id}` } : child;
 
 /** Replaces the checkpoint if one is given, and returns the cluster's `next`. */
 export async function saveWork(

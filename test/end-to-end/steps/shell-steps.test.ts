@@ -97,6 +97,19 @@ describe('end to end: quorate step', () => {
     await worker.says('waits at step nap');
   });
 
+  it('prints the result of a call, and exits with 1 if the child fails', async () => {
+    const script = `quorate step call good sh 'echo hello' || exit
+      quorate step call bad '{"type": "sh", "maxAttempts": 1}' 'exit 3' 2>/dev/null; echo $?`;
+
+    expect(await endOf('calls', script)).to.include({ result: 'hello\n1\n' });
+  });
+
+  it('ends without the wait that has lost a race', async () => {
+    const script = `bash -c 'quorate step sleep long 1h & quorate step sleep short 1ms & wait -n; sleep 0.5; echo won'`;
+
+    expect(await endOf('racing', script)).to.include({ result: 'won' });
+  });
+
   it('races children in its only slot', async () => {
     const script = `quorate step spawn both '[{"id": "slow", "type": "none"}, {"id": "quick", "type": "sh", "payload": "echo 1"}]' >ids
       quorate step join winner both --first`;

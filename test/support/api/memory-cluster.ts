@@ -1,3 +1,4 @@
+import { promiseHooks } from 'node:v8';
 import { ClientConnection, type StreamService } from '../../../src/api/stream/connection.ts';
 import { type StreamRoom, streamRoom } from '../../../src/intake/stream-room.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
@@ -149,6 +150,8 @@ export class MemoryCluster implements Surroundings {
   }
 
   /** Replaced by tests of HTTP. */
+  readonly promiseHooks = promiseHooks;
+
   fetch: Surroundings['fetch'] = () => Promise.reject(new Error('there is no HTTP here'));
 
   now(): number {

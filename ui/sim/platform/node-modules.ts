@@ -70,8 +70,8 @@ export class AsyncLocalStorage {
   readonly run = <Given, Value>(_store: unknown, job: (given: Given) => Value, given: Given): Value => job(given);
 }
 
-// node:v8. It only finds work outside steps.
-export const promiseHooks = { createHook: () => (): void => {} };
+// node:v8. Only the real surroundings of a client use it.
+export const promiseHooks = undefined;
 
 // node:zlib
 const crcTable = Uint32Array.from({ length: 256 }, (_, byte) => {
