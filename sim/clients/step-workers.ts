@@ -41,8 +41,8 @@ const taskOf = (type: 'order' | 'offer' | 'release'): TaskSubmission => ({
 });
 
 /**
- * Production workers whose handlers use steps, calls, combined waits and children, beside an agent that knows none of that. One
- * client submits orders, signals them, raises their budgets and retries them from a step.
+ * Production workers whose handlers use steps, calls, combined waits and children, beside an agent that knows none of
+ * that. One client submits orders, signals them, raises their budgets and retries them from a step.
  */
 export class StepWorkers {
   readonly #ports: StepWorkerPorts;

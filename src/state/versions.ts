@@ -17,7 +17,7 @@ import { failure, type Failure } from '../core/errors.ts';
  * | 7 | 1.2.0 | retries of steps, and clean-up tasks |
  * | 8 | 1.3.0 | locks, and the rights of landings and of revoked machines |
  * | 9 | 1.4.0 | locks are broken and kept; breakers by task; seats after a breaker; lost agents are forgotten |
- * | 10 | 2.0.0 | dead tasks and messages stay; budgets need reports; changes stay in their repository |
+ * | 10 | 2.0.0 | dead tasks and messages stay; budgets need reports; changes stay in their repository; waits combine |
  *
  * Only builds between 0.1.0 and 1.0.0 ended at version 2, 3 or 4.
  *

@@ -160,6 +160,38 @@ function addDoorsBench(bench: Command, context: Context, isJson: () => boolean):
     });
 }
 
+function addSteps(bench: Command, context: Context, print: (figures: unknown, text: string) => void): void {
+  bench
+    .command('steps')
+    .description('steps a second beside plain tasks, the commits of a step, and the cost of sleeping tasks')
+    .option('--steps <n>', 'steps, and plain tasks, for each measurement', wholeNumber(10, 1_000_000), 20_000)
+    .option('--sleepers <n>', 'number of sleeping tasks', wholeNumber(1, 1_000_000), 100_000)
+    .option('--rounds <n>', 'number of measurements of both', wholeNumber(1, 100), 3)
+    .action(async (flags: StepsFlags) => {
+      const { benchSteps } = await import('./steps.ts');
+      const figures = await benchSteps(flags, context);
+      const { stepsPerSecond, tasksPerSecond, commitsPerStep, idlePercent, sleepersAfterRestart } = figures;
+      const sleep = `idle ${idlePercent[0]} % without sleepers and ${idlePercent[1]} % with them; ${sleepersAfterRestart} after a restart`;
+      print(figures, `${stepsPerSecond} steps/s beside ${tasksPerSecond} tasks/s; ${commitsPerStep} commits a step; ${sleep}`);
+    });
+  bench
+    .command('calls')
+    .description('200 and 1,000 calls in one Promise.all, beside one spawn and join of 200 children')
+    .option('--rounds <n>', 'number of measurements of each', wholeNumber(1, 100), 9)
+    .option('--concurrency <n>', 'slots of the worker of the children', wholeNumber(1, 1000), 50)
+    .action(async (flags: CallsFlags) => {
+      const { benchCalls } = await import('./calls.ts');
+      const figures = await benchCalls(flags, context);
+      const { join200, calls200, calls1000 } = figures;
+      const lines = [
+        `a spawn and join of 200: ${join200.ms} ms`,
+        `200 calls: ${calls200.ms} ms in ${calls200.runs} runs, ${(calls200.ms / join200.ms).toFixed(2)} times the join`,
+        `1,000 calls: ${calls1000.ms} ms in ${calls1000.runs} runs, ${(calls1000.ms / calls200.ms).toFixed(2)} times 200 calls`,
+      ];
+      print(figures, lines.join('\n'));
+    });
+}
+
 /** Measurements beside another queue and another commit. */
 function addComparisons(bench: Command, context: Context, isJson: () => boolean): void {
   const print = (figures: unknown, text: string): void => context.out(`${isJson() ? JSON.stringify(figures) : text}\n`);
@@ -195,35 +227,7 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
       const { filledMB, restartMs, restartedMB } = figures;
       print(figures, `resident: ${filledMB.join(', ')} MB; a restart takes ${restartMs} ms, and leaves ${restartedMB} MB`);
     });
-  bench
-    .command('steps')
-    .description('steps a second beside plain tasks, the commits of a step, and the cost of sleeping tasks')
-    .option('--steps <n>', 'steps, and plain tasks, for each measurement', wholeNumber(10, 1_000_000), 20_000)
-    .option('--sleepers <n>', 'number of sleeping tasks', wholeNumber(1, 1_000_000), 100_000)
-    .option('--rounds <n>', 'number of measurements of both', wholeNumber(1, 100), 3)
-    .action(async (flags: StepsFlags) => {
-      const { benchSteps } = await import('./steps.ts');
-      const figures = await benchSteps(flags, context);
-      const { stepsPerSecond, tasksPerSecond, commitsPerStep, idlePercent, sleepersAfterRestart } = figures;
-      const sleep = `idle ${idlePercent[0]} % without sleepers and ${idlePercent[1]} % with them; ${sleepersAfterRestart} after a restart`;
-      print(figures, `${stepsPerSecond} steps/s beside ${tasksPerSecond} tasks/s; ${commitsPerStep} commits a step; ${sleep}`);
-    });
-  bench
-    .command('calls')
-    .description('200 and 1,000 calls in one Promise.all, beside one spawn and join of 200 children')
-    .option('--rounds <n>', 'number of measurements of each', wholeNumber(1, 100), 9)
-    .option('--concurrency <n>', 'slots of the worker of the children', wholeNumber(1, 1000), 50)
-    .action(async (flags: CallsFlags) => {
-      const { benchCalls } = await import('./calls.ts');
-      const figures = await benchCalls(flags, context);
-      const { join200, calls200, calls1000 } = figures;
-      const lines = [
-        `a spawn and join of 200: ${join200.ms} ms`,
-        `200 calls: ${calls200.ms} ms in ${calls200.runs} runs, ${(calls200.ms / join200.ms).toFixed(2)} times the join`,
-        `1,000 calls: ${calls1000.ms} ms in ${calls1000.runs} runs, ${(calls1000.ms / calls200.ms).toFixed(2)} times 200 calls`,
-      ];
-      print(figures, lines.join('\n'));
-    });
+  addSteps(bench, context, print);
   bench
     .command('traces')
     .description('throughput of tasks at full load with and without traces, in alternation')

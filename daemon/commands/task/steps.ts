@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type * as z from 'zod';
+import { isObject } from '../../../src/core/object-of.ts';
 import { stepsAnswer } from '../../../src/contract/answers/steps.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
 import { submittedSchema, taskPath } from '../../cli/answers/tasks.ts';
@@ -80,7 +81,9 @@ function rowsOf({
     kind,
     startedAt,
     durationText(Date.parse(endedAt) - Date.parse(startedAt)),
-    error === undefined ? brief(value) : `failed: ${brief(error)}`,
+    error === undefined
+      ? brief(kind === 'call' && isObject(value) && 'result' in value ? value['result'] : value)
+      : `failed: ${brief(error)}`,
   ]);
   for (const { name, attempts, error } of retries) rows.push([name, 'run', '', '', `attempt ${attempts} failed: ${brief(error)}`]);
   for (const wait of waits) {
