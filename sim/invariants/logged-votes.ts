@@ -68,10 +68,10 @@ export class LoggedVotesHold implements Invariant {
     else if (asker.is === 'approval')
       check(task?.state !== 'blocked' || !terms.payload.endsWith(`:${task.extras?.asked?.index}}`), 'still waits for it');
     else if (task !== undefined) {
-      const { steps, wait } = logbookOf(task);
+      const { steps, waits } = logbookOf(task);
       const isOwn = ({ name, fence }: { readonly name: string; readonly fence: number }): boolean =>
         name === asker.step && fence === asker.fence;
-      check(wait === undefined || !isOwn(wait), 'still waits for it');
+      check(!waits.some(isOwn), 'still waits for it');
       const { value } = steps.find(isOwn) ?? {};
       const wanted = option === undefined ? '"state":"no_consensus"' : `"state":"decided","outcome":${JSON.stringify(option)}`;
       check(value?.startsWith(`{"id":"${id}",${wanted}`) !== false, 'has another outcome');
