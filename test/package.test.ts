@@ -86,6 +86,7 @@ describe('package', () => {
       'FatalTaskError',
       'QuorateClient',
       'QuorateError',
+      'TaskFailedError',
       'Worker',
       'createClient',
       'createWorker',

@@ -12,6 +12,7 @@ describe('public API', () => {
       'QuorateClient',
       'QuorateError',
       'SnapshotFileError',
+      'TaskFailedError',
       'Worker',
       'WorkerUnavailableError',
       'answerStarting',
