@@ -1,10 +1,11 @@
 import type { ComponentChildren, FunctionComponent } from 'preact';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
 import { dashboardPageOf, dashboardPages } from '../src/contract/dashboard-page.ts';
-import { linkTo, linkToTasks, place } from './data/place.ts';
+import { linkTo, place } from './data/place.ts';
 import { useReading } from './data/reading.ts';
 import { status } from './data/readings.ts';
-import { get, isReadOnly, keepToken, token } from './data/request.ts';
+import { get, isReadOnly, keepToken, token, withQuery } from './data/request.ts';
+import { rights } from './data/rights.ts';
 import { connection, nowMs, reach } from './data/stream.ts';
 import { pageKeys } from './keyboard.ts';
 import { AgentPage, Agents } from './pages/agents.tsx';
@@ -17,6 +18,7 @@ import { Now } from './pages/now.tsx';
 import { QueuePage, Queues } from './pages/queues.tsx';
 import { ReviewPage, Reviews } from './pages/reviews.tsx';
 import { SchedulePage, Schedules } from './pages/schedules.tsx';
+import { SearchPage } from './pages/search.tsx';
 import { SplitPage, Splits } from './pages/splits.tsx';
 import { TaskPage } from './pages/task.tsx';
 import { Tasks } from './pages/tasks.tsx';
@@ -48,11 +50,14 @@ const views: Readonly<Record<(typeof dashboardPages)[number], Views>> = {
 };
 
 const noticeMs = 5000;
+const warningMs = 30_000;
 
 export function Shell() {
   const { page, id } = place.value;
   const name = dashboardPages.find((each) => each === page);
-  const { title, All, One }: Views = name === undefined ? { title: 'No such page', All: NoPage } : views[name];
+  const { title, All, One }: Views =
+    name !== undefined ? views[name] : page === 'search' ? { title: 'Search', All: SearchPage } : { title: 'No such page', All: NoPage };
+  useReading(rights);
   const main = useRef<HTMLElement>(null);
   const shown = useRef(linkTo(page, id));
   useEffect(() => {
@@ -129,7 +134,8 @@ function Search() {
     const word = textIn(new FormData(form), 'word').trim();
     if (word === '') return;
     const page = await dashboardPageOf(word, (path, query) => get(path, query).catch(() => undefined));
-    location.hash = page ?? linkToTasks({ search: word });
+    // The beginning of a key may also be a part of other names.
+    location.hash = page === undefined || page.startsWith('/keys?') ? withQuery(linkTo('search'), { search: word }) : page;
     form.reset();
   };
   return (
@@ -142,7 +148,7 @@ function Search() {
     >
       <input
         name="word"
-        aria-label="Find a task, or go to an id"
+        aria-label="Find anything by a part of its name"
         placeholder="Search"
         autocomplete="off"
         autocapitalize="off"
@@ -176,12 +182,12 @@ function Trouble() {
 }
 
 function Notice() {
-  const text = notice.value;
+  const shown = notice.value;
   useEffect(() => {
-    const timer = setTimeout(() => (notice.value = ''), noticeMs);
+    const timer = setTimeout(() => (notice.value = undefined), shown?.isWarning === true ? warningMs : noticeMs);
     return () => clearTimeout(timer);
-  }, [text]);
-  return <output class="notice">{text}</output>;
+  }, [shown]);
+  return <output class={shown?.isWarning === true ? 'notice warning' : 'notice'}>{shown?.text}</output>;
 }
 
 const SignIn = () => (

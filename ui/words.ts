@@ -56,6 +56,9 @@ export const mainCost = (usage: Readonly<Record<string, number>> | undefined): s
 /** Only for a text that begins with a word of ours. A refusal may begin with a name, whose case must stay. */
 export const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}${text.endsWith('.') ? '' : '.'}`;
 
+/** A text of at most so many characters, and a sign if there were more. */
+export const cut = (text: string, most = 200): string => (text.length > most ? `${text.slice(0, most)}…` : text);
+
 /** Cuts an id that a node has made up. */
 export const shortId = (id: string): string => (/^[0-9a-f]{32}$/.test(id) ? `${id.slice(0, 8)}…` : id);
 

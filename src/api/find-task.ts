@@ -12,6 +12,9 @@ export type TaskFinder = Pick<NodeService, 'state'> & { readonly history: Pick<N
 export interface FoundTask {
   readonly task: Task;
   readonly isArchived: boolean;
+  /** The copy that has taken the place of an archived task. */
+  readonly retriedAs?: string | undefined;
+  readonly isDismissed?: boolean;
   /** A later end may lie in one of these. */
   readonly gaps: readonly Gap[];
 }
@@ -25,13 +28,17 @@ export async function findTask(node: TaskFinder, id: string, bounds: TokenBounds
   if (task !== undefined) return { task, isArchived: false, gaps: [] };
   if (history.to === history.from) throw absenceOfTask(node, id, []);
   const found: HistoryRecord[] = [];
-  const takeOne = (record: HistoryRecord): 'stop' => {
+  const takeLast = (record: HistoryRecord): 'next' | 'stop' => {
     found.push(record);
-    return 'stop';
+    return record.kind === 'retried' && record.settled !== undefined ? 'next' : 'stop';
   };
-  const { gaps } = await node.history.lookup({ key: id, order: 'newest', full: true, where: tellsFate }, takeOne, bounds);
-  const [last] = found;
-  if (last?.kind === 'end') return { task: last.task, isArchived: true, gaps };
+  const { gaps } = await node.history.lookup({ key: id, order: 'newest', full: true, where: tellsFate }, takeLast, bounds);
+  const last = found.pop();
+  if (last?.kind === 'end') {
+    const settlements = found.flatMap((record) => (record.kind === 'retried' && record.endedTs === last.ts ? (record.settled ?? []) : []));
+    const retriedAs = settlements.find(({ copy }) => copy !== undefined)?.copy;
+    return { task: last.task, isArchived: true, gaps, retriedAs, isDismissed: settlements.length > 0 && retriedAs === undefined };
+  }
   throw absenceOfTask(node, id, gaps, last);
 }
 

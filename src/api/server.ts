@@ -68,12 +68,13 @@ import { scheduleRoutes } from './routes/schedules.ts';
 import { secretRoutes } from './routes/secrets.ts';
 import { sessionRoutes } from './routes/sessions.ts';
 import { taskRoutes } from './routes/tasks.ts';
-import { tokenRoutes } from './routes/tokens.ts';
+import { rightsRoute, tokenRoutes } from './routes/tokens.ts';
 import { treeRoutes } from './routes/trees.ts';
 import { upgradeStepRoutes } from './routes/upgrade-steps.ts';
 import { voteRoutes } from './routes/votes.ts';
 import { attachStream } from './stream/stream.ts';
 import fastify, { type FastifyError, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
+import { failureRoutes } from './routes/failures.ts';
 
 export interface ApiOptions extends BrowserRules, AccessRules {
   readonly host: string;
@@ -121,6 +122,7 @@ const workRoutes = (node: NodeService): Route[] => [
   ...reservationRoutes(node),
   ...lockRoutes(node),
   ...taskRoutes(node),
+  ...failureRoutes(node),
   ...stepRoutes(node),
   ...sourceRoutes(node),
   holdingsRoute(node),
@@ -147,6 +149,7 @@ async function routesOf(
   const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
   const own: Route[] = [
     ...nodeRoutes(node, diagnostics, { ...rules, host, chaos }),
+    rightsRoute(access),
     ...chaosRoutes(chaos),
     ...memberRoutes(node, () => onLeft('left the cluster')).map(administered),
     memberDrainRoute(node, drain, () => onLeft('drained')),

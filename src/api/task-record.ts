@@ -41,7 +41,7 @@ function wholeTaskView(node: TaskReader, task: Task): ViewOf<typeof taskAnswer> 
 
 /** One task from the state or the history, for HTTP and the stream alike. @throws QuorateError `unknown_task` */
 export async function taskRecord(node: TaskReader, id: string, bounds: TokenBounds): Promise<ViewOf<typeof taskAnswer>> {
-  const { task, isArchived, gaps } = await findTask(node, id, bounds);
+  const { task, isArchived, retriedAs, isDismissed, gaps } = await findTask(node, id, bounds);
   if (!isArchived) return wholeTaskView(node, task);
   const spent = await archivedUsage(node, task, bounds);
   return {
@@ -49,6 +49,8 @@ export async function taskRecord(node: TaskReader, id: string, bounds: TokenBoun
     ...instructionsView(instructionsOf(node.state(), task)),
     spent: spent && amountsView(spent),
     archived: true,
+    retriedAs,
+    dismissed: isDismissed || undefined,
     gaps: gapsView(gaps),
   };
 }

@@ -6,6 +6,7 @@ import { taskId } from '../core/ids.ts';
 import { hasInstructions, type Instructions } from '../core/instructions.ts';
 import { weightOfJson } from '../core/json-text.ts';
 import { isObject } from '../core/object-of.ts';
+import { searchFor } from '../core/search.ts';
 import { repositoryAmong } from '../core/source.ts';
 import { stepsCapability, withoutBuiltIn } from '../core/steps.ts';
 import { byText } from '../core/text-order.ts';
@@ -197,9 +198,10 @@ export const maxPageText = 4 * 1024 * 1024;
 export function pageByName<T>(
   all: Iterable<T>,
   nameOf: (item: T) => string,
-  { limit, cursor = '' }: { readonly limit: number; readonly cursor?: string | undefined },
+  { limit, cursor = '', search }: { readonly limit: number; readonly cursor?: string | undefined; readonly search?: string | undefined },
 ) {
-  const rest = [...all].filter((item) => nameOf(item) > cursor).toSorted((a, b) => byText(nameOf(a), nameOf(b)));
+  const isFound = searchFor(search);
+  const rest = [...all].filter((item) => nameOf(item) > cursor && isFound(nameOf(item))).toSorted((a, b) => byText(nameOf(a), nameOf(b)));
   const last = rest.length > limit ? rest[limit - 1] : undefined;
   return { items: rest.slice(0, limit), cursor: last === undefined ? undefined : nameOf(last) };
 }

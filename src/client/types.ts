@@ -249,6 +249,10 @@ export interface TaskRecord extends Pick<TaskSubmission, ClientOption> {
   readonly spent?: Readonly<Record<string, number>>;
   /** Set if it was read from the history. A later end may lie in one of the `gaps`. */
   readonly archived?: true;
+  /** The copy that has taken the place of an archived task. */
+  readonly retriedAs?: string;
+  /** Its failure no longer counts. */
+  readonly dismissed?: true;
   readonly gaps?: readonly HistoryGap[];
   readonly endedAt?: string;
   readonly deadlineAt?: string;

@@ -19,6 +19,8 @@ export type LogIndex = number;
  */
 export const namePattern = /^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$/;
 
+export const nameRule = 'must begin with a letter or a digit, and have at most 128 letters, digits and . _ : @ -';
+
 export const isName = (text: string): boolean => namePattern.test(text);
 
 /** The id of a task may also have braces, which keep tasks in one cell (`cell.ts`). */

@@ -156,6 +156,8 @@ export interface AgentFilter {
   readonly status: EffectiveStatus | undefined;
   /** The agent has each of these as a label or as a published value. */
   readonly where?: readonly (readonly [name: string, text: string])[] | undefined;
+  /** A part of its id, in any case. */
+  readonly search?: string | undefined;
 }
 
 /** A page of a listing; `cursor` asks for the next one. */

@@ -13,6 +13,7 @@ import { reportBaseFailure } from './commands/report-base-failure.ts';
 import { reviewChange } from './commands/review-change.ts';
 import { reviveRows } from './commands/revive-rows.ts';
 import { rewindTask } from './commands/rewind-task.ts';
+import { settleFailure } from './commands/settle-failure.ts';
 import { saveCheckpoint } from './commands/save-checkpoint.ts';
 import { failStep } from './commands/fail-step.ts';
 import { saveCleanUp } from './commands/save-clean-up.ts';
@@ -202,6 +203,7 @@ const types = [
   keepOutput,
   attachFile,
   reviewChange,
+  settleFailure,
   noteLanding,
   putNotifier,
   deleteNotifier,

@@ -66,13 +66,20 @@ export class KeyValue {
   /** At most `limit` entries whose keys start with `prefix`, in order, after `afterKey`. */
   list(prefix: string, afterKey: string | undefined, limit: number): KeyEntry[] {
     const page: KeyEntry[] = [];
-    for (const key of this.#order.from((each) => each < prefix || (afterKey !== undefined && each <= afterKey))) {
-      // Keys with a common prefix are adjacent, and the prefix itself comes first.
-      if (page.length >= limit || !key.startsWith(prefix)) break;
-      const entry = this.#entries.get(key);
-      if (entry !== undefined) page.push(entry);
+    for (const key of this.names(prefix, (each) => afterKey !== undefined && each <= afterKey)) {
+      if (page.length >= limit) break;
+      page.push(this.#entry(key));
     }
     return page;
+  }
+
+  /** The keys that start with `prefix`, in order, without the first ones for which `isPassed` holds. */
+  *names(prefix: string, isPassed: (key: string) => boolean): Generator<string, void, undefined> {
+    for (const key of this.#order.from((each) => each < prefix || isPassed(each))) {
+      // Keys with a common prefix are adjacent, and the prefix itself comes first.
+      if (!key.startsWith(prefix)) return;
+      yield key;
+    }
   }
 
   /** All entries, in order. */

@@ -54,6 +54,11 @@ interface Review {
   readonly reason: string | undefined;
 }
 
+/** A failed task stays in the history as it ended. A copy has taken its place, or else a person has dismissed it. */
+interface Settlement {
+  readonly copy: string | undefined;
+}
+
 export type RecordContent =
   /** The task as it ended, with its last attempt. The history keeps no `digest`. */
   | { readonly kind: 'end'; readonly task: StoredTask }
@@ -62,8 +67,8 @@ export type RecordContent =
   | ({ readonly kind: 'output' } & Piece)
   /** The last piece of a file has its hash. */
   | ({ readonly kind: 'file'; readonly name: string; readonly sha256: string | undefined } & Piece)
-  /** The task was revived after its end at this time. `group`: its `rowGroupOf`. */
-  | { readonly kind: 'retried'; readonly endedTs: number; readonly group: string | undefined }
+  /** The end at this time no longer counts: the task was revived, or else `settled`. `group`: its `rowGroupOf`. */
+  | { readonly kind: 'retried'; readonly endedTs: number; readonly group: string | undefined; readonly settled?: Settlement }
   | ({ readonly kind: 'review' } & Review)
   /** How far a landing has come with this commit of the task. `note` is JSON. */
   | { readonly kind: 'landing'; readonly commit: string; readonly note: string }

@@ -55,6 +55,8 @@ export interface VoteView {
   readonly options: readonly string[];
   readonly minSupport: number;
   readonly proposer: string;
+  /** When it was opened, by the clock of its proposer. */
+  readonly openedMs: number;
   readonly timeoutMs: number;
   /** Time that this node still has for its ballot. Undefined if it casts none, or the vote has ended. */
   readonly leftMs?: number | undefined;
@@ -133,7 +135,7 @@ const nameOf = ({ members }: EpochConfiguration, member: MemberIndex): string =>
 type Asked = Omit<VoteView, 'state' | 'payload' | 'outcome' | 'ballots' | 'certificate'>;
 
 function asked({ id, proposal }: SignedProposal, configuration: EpochConfiguration, item: number): Asked {
-  const { kind, items, options, minSupport, timeoutMs, notAfterMs, proposer } = proposal;
+  const { kind, items, options, minSupport, timeoutMs, notAfterMs, proposer, proposerSeq } = proposal;
   const n = configuration.members.length;
   const { subject = '', payloadDigest = '' } = items[item] ?? {};
   return {
@@ -147,6 +149,8 @@ function asked({ id, proposal }: SignedProposal, configuration: EpochConfigurati
     options,
     minSupport,
     proposer: nameOf(configuration, proposer),
+    // A member numbers its proposals by its clock.
+    openedMs: proposerSeq,
     timeoutMs,
     notAfterMs,
     n,

@@ -38,7 +38,7 @@ export function packRun(run: Streak<HistoryRecord>): PackedRun {
     case 'file':
       return packed([record.fence, record.offset, record.length, record.name, record.sha256 ?? null], record.bytes);
     case 'retried':
-      return packed([record.endedTs, record.group ?? null]);
+      return packed([record.endedTs, record.group ?? null, ...(record.settled === undefined ? [] : [record.settled.copy ?? null])]);
     case 'review': {
       const { commit, verdict, who = null, token = null, revision = null, reason = null } = record;
       return packed([commit, verdict, who, token, revision], pack([reason]));
@@ -133,8 +133,10 @@ function contentIn(kind: SingleKind, fields: RecordFields, large: Uint8Array | u
       return { kind, ...piece() };
     case 'file':
       return { kind, ...piece(), name: fields.text(), sha256: fields.maybe(asText) };
-    case 'retried':
-      return { kind, endedTs: fields.number(), group: fields.maybe(asText) };
+    case 'retried': {
+      const retry = { kind, endedTs: fields.number(), group: fields.maybe(asText) };
+      return fields.isAtEnd ? retry : { ...retry, settled: { copy: fields.maybe(asText) } };
+    }
     case 'review': {
       const [commit, verdict] = [fields.text(), fields.word(judgements)];
       const [who, token, revision] = [fields.maybe(asText), fields.maybe(asText), fields.maybe(asText)];

@@ -70,6 +70,7 @@ const ops: readonly Step['op'][] = [
   'WakeAgent',
   'KeepOutput',
   'ReviewChange',
+  'SettleFailure',
   'AttachFile',
   'PutSecret',
   'SealSecret',
@@ -375,6 +376,8 @@ function commandOf(step: Step, state: ClusterState): Command {
       return { op: step.op, agent };
     case 'PauseSchedule':
       return { op: step.op, schedule: 's', paused: step.bit };
+    case 'SettleFailure':
+      return { op: step.op, task, createdIndex: 1, endedTs: 5, queue: 'default', swarm: undefined, copies: [] };
     case 'ReviewChange':
       return {
         op: step.op,

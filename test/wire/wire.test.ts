@@ -162,6 +162,7 @@ const commands: readonly Command[] = [
     author: 'a1',
     revisions: [],
   },
+  { op: 'SettleFailure', task, createdIndex: 1, endedTs: 5, queue: 'default', swarm: undefined, copies: [] },
   { op: 'KeepOutput', task, fence: 9, createdIndex: 1, queue: 'q', offset: 3, text: 'läst' },
   { op: 'AttachFile', task, fence: 9, name: 'a.pdf', size: 2, sha256: 'ab'.repeat(32), offset: 0, bytes: Buffer.from([0, 255]) },
   { op: 'FireSchedule', schedule: 's', atTs: 60_000, dateTs: undefined, nextTs: 120_000 },

@@ -24,6 +24,7 @@ import type { JobsFlags } from './jobs.ts';
 import type { IdleOptions } from './idle.ts';
 import type { McpBenchFlags } from './mcp.ts';
 import type { RestartBenchFlags } from './restart.ts';
+import type { SearchFlags } from './search.ts';
 import type { TracesFlags } from './traces.ts';
 
 const executable = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
@@ -93,6 +94,7 @@ function createTools(main: Context): Command {
   addModelBench(bench, context, isJson);
   addUpgradeBench(bench, context);
   addDoorsBench(bench, context, isJson);
+  addSearchBench(bench, context, isJson);
   return bench;
 }
 
@@ -189,6 +191,22 @@ function addSteps(bench: Command, context: Context, print: (figures: unknown, te
         `1,000 calls: ${calls1000.ms} ms in ${calls1000.runs} runs, ${(calls1000.ms / calls200.ms).toFixed(2)} times 200 calls`,
       ];
       print(figures, lines.join('\n'));
+    });
+}
+
+function addSearchBench(bench: Command, context: Context, isJson: () => boolean): void {
+  bench
+    .command('search')
+    .description("the time of the dashboard's searches in Chromium, beside that of their commands")
+    .option('--agents <n>', 'number of agents', wholeNumber(1, 100_000), 10_000)
+    .option('--votes <n>', 'number of votes', wholeNumber(1, 100_000), 10_000)
+    .option('--keys <n>', 'number of keys', wholeNumber(1, 1_000_000), 100_000)
+    .action(async (flags: SearchFlags) => {
+      for (const figures of await (await import('./search.ts')).benchSearch(flags, context)) {
+        const { page, pageMs, command, commandMs } = figures;
+        const line = `${page}: ${pageMs} ms; quorate ${command}: ${commandMs} ms; ratio ${(pageMs / commandMs).toFixed(2)}`;
+        context.out(`${isJson() ? JSON.stringify({ bench: 'search', ...figures }) : line}\n`);
+      }
     });
 }
 

@@ -3,7 +3,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { build, type BuildOptions, type OutputFile } from 'esbuild';
-import { scenarios } from '../../sim/plan/scenarios.ts';
+import { firstScenarios, scenarios } from '../../sim/plan/scenarios.ts';
 import { pageIcon, pagePolicy } from '../../src/api/dashboard.ts';
 
 const outdir = 'dist/ui/sim';
@@ -11,9 +11,10 @@ const nodeModules = 'ui/sim/platform/node-modules.ts';
 /** The parts of `process` that ui/sim/platform/polyfill.ts has. */
 const ofProcess = new Set(['env', 'pid', 'platform', 'nextTick', 'emitWarning']);
 
-const catalog = [...scenarios].map(([name, { title }]) => {
+const catalog = [...new Set([...firstScenarios, ...scenarios.keys()])].map((name) => {
+  const title = scenarios.get(name)?.title ?? '';
   const file = `sim/scenarios/${name}.txt`;
-  return { name, title, text: existsSync(file) ? readFileSync(file, 'utf8') : undefined };
+  return { name, title, isFirst: firstScenarios.includes(name), text: existsSync(file) ? readFileSync(file, 'utf8') : undefined };
 });
 
 async function bundle(name: string, options: BuildOptions): Promise<readonly OutputFile[]> {

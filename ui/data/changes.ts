@@ -7,32 +7,51 @@ import { hasEnded } from './search.ts';
 export const canRetry = (state: string): boolean => hasEnded(state) && state !== 'succeeded';
 export const canCancel = (state: string): boolean => !hasEnded(state) && state !== 'cancelling' && state !== 'missing';
 
+/** A row stays with its batch. A task that has expired can be dismissed once it is archived. */
+export const canDismiss = ({ state, row, archived }: Pick<Task, 'row' | 'archived'> & { readonly state: string }): boolean =>
+  row === undefined && (state === 'dead' || (state === 'expired' && archived === true));
+
 export const batchPath = (id: string): string => `/v1/batches/${encodeURIComponent(id)}`;
+
+/** Sends a copy of a task. If a predecessor is archived, it offers to do without them. */
+const withPredecessors = <T>({ id, after }: Task, submit: (keepsThem: boolean) => Promise<T>): Promise<T> =>
+  submit(true).catch((error: unknown) => {
+    const lacksOne = after !== undefined && refusalOf(error).problem.code === 'unknown_task';
+    if (lacksOne && confirm(`A predecessor of ${id} is archived. Run it without the results of its predecessors?`)) return submit(false);
+    throw error;
+  });
 
 /** Submits a copy of an ended task, and returns its id. */
 export async function rerun(task: Task): Promise<string> {
-  const submit = (after: Task['after']) => change<{ id: string }>('POST', '/v1/tasks', { ...rerunOf(task), after });
-  const { id } = await submit(task.after).catch((error: unknown) => {
-    const lacksPredecessor = task.after !== undefined && refusalOf(error).problem.code === 'unknown_task';
-    if (lacksPredecessor && confirm(`A predecessor of ${task.id} is archived. Run it without the results of its predecessors?`))
-      return submit(undefined);
-    throw error;
-  });
-  return id;
+  const submit = (keepsThem: boolean) =>
+    change<{ id: string }>('POST', '/v1/tasks', { ...rerunOf(task), after: keepsThem ? task.after : undefined });
+  return (await withPredecessors(task, submit)).id;
 }
 
-/** An archived task runs again under a new id, unless it is a row: its batch revives that. */
-export async function retryOrRerun(id: string): Promise<string> {
+/** An archived task gets one copy, unless it is a row: its batch revives that. */
+export async function retry(id: string): Promise<string> {
   try {
     await change('POST', `${taskPath(id)}/retry`);
     return 'retried';
   } catch (error) {
     const task = refusalOf(error).status === 404 ? await get<Task>(taskPath(id)) : undefined;
     if (task?.archived !== true) throw error;
-    if (task.batch === undefined) return await rerun(task).then(() => 'submitted again with a new id');
+    if (task.batch === undefined) {
+      await withPredecessors(task, (after) => change('POST', `/v1/history/tasks/${encodeURIComponent(id)}/retry`, { after }));
+      return 'submitted again with a new id';
+    }
     const changed = await changeRows(`${batchPath(task.batch)}/retry`, { row: task.row, states: [task.state] });
     return changed === 0 ? 'unchanged' : 'retried';
   }
+}
+
+export const dismiss = (id: string): Promise<string> => change('POST', `${taskPath(id)}/dismiss`).then(() => 'dismissed');
+
+export const isAmount = (text: string): boolean => /^\d*\.?\d+$/.test(text.trim());
+
+export async function setBudget(batch: string, usd: string): Promise<void> {
+  if (!isAmount(usd)) throw new Refusal(400, 'The budget must be a number, such as 2.50.');
+  await change('PUT', `${batchPath(batch)}/budget`, { budget: { usd: Number(usd) } });
 }
 
 export const cancel = (id: string): Promise<string> => change('DELETE', taskPath(id)).then(() => 'cancelled');

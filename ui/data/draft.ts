@@ -1,11 +1,15 @@
-import { signal } from '@preact/signals';
+import { effect, signal } from '@preact/signals';
 import { feedRows, type PayloadList, roomWaitMs, type TakenRows } from '../../src/client/calls/row-feed.ts';
 import { schemaOfFields } from '../../src/contract/answer-fields.ts';
 import { checkTemplate } from '../../src/contract/template.ts';
 import { messageOf, QuorateError } from '../../src/core/errors.ts';
+import { isTaskId } from '../../src/core/ids.ts';
+import { inputBounds } from '../../src/state/bounds.ts';
 import { ListError } from '../../src/table/list-error.ts';
-import { batchPath } from './changes.ts';
-import { change, Refusal, refusalOf } from './request.ts';
+import type { Batch } from './answers.ts';
+import { batchPath, isAmount, setBudget } from './changes.ts';
+import { keptValue, keepValue } from './kept.ts';
+import { change, get, Refusal, refusalOf, unlessMissing } from './request.ts';
 
 // The batch that a person is about to start. It outlasts its form, so that a look at another page loses nothing.
 
@@ -38,6 +42,29 @@ export interface Draft {
 
 export const draft = signal<Draft | undefined>(undefined);
 
+/** The batch whose first rows were tried, and the budget with which it began. The node knows it by those terms. */
+const trial = signal<{ readonly id: string; readonly budget: object | undefined } | undefined>(undefined);
+
+/** The form of a trial outlasts a reload, until its batch is started or it is discarded. */
+export async function restoreTrial(): Promise<void> {
+  const form = await keptValue<{ terms: Terms; trial: typeof trial.value }>('form');
+  const source = await keptValue<Omit<Draft, 'phase'>>('file');
+  if (form !== undefined && source !== undefined && draft.peek() === undefined) {
+    terms.value = form.terms;
+    trial.value = form.trial;
+    void readFile(source);
+  }
+  effect(() => void (trial.value && keepValue('form', { terms: terms.value, trial: trial.value })));
+  effect(() => void (trial.value && draft.value && keepValue('file', { ...draft.value, phase: undefined })));
+}
+
+export function dropDraft(): void {
+  trial.value = undefined;
+  draft.value = undefined;
+  void keepValue('form', undefined);
+  void keepValue('file', undefined);
+}
+
 /** The rows that the running submission has sent. */
 export const sentRows = signal<number | undefined>(undefined);
 addEventListener('beforeunload', (event) => sentRows.peek() === undefined || event.preventDefault());
@@ -62,7 +89,8 @@ export function takeFile(file: File): void {
     .normalize('NFKD')
     .replaceAll(/\p{M}/gu, '')
     .match(/[a-z\d]+/gi);
-  terms.value = { ...terms.value, id: words?.join('-').slice(0, 64) ?? 'batch' };
+  // The file of a trial keeps the name of its batch.
+  if (file.name !== draft.peek()?.file.name) terms.value = { ...terms.value, id: words?.join('-').slice(0, 64) ?? 'batch' };
   void readFile({ file, choices: {}, sheets: [] });
 }
 
@@ -90,14 +118,21 @@ async function tableIn(file: File, choices: FileChoices): Promise<ReadTable> {
   return { list, firstRows, notes: [...notes] };
 }
 
+interface Order {
+  readonly task: object;
+  readonly budget: { readonly usd: number } | undefined;
+}
+
 /** The fields of the request besides the rows, or the first flaw of the form. */
-export function orderOf({ id, type, prompt, fields, race, agree, budget }: Terms, columns: readonly string[]): object | string {
+export function orderOf({ id, type, prompt, fields, race, agree, budget }: Terms, columns: readonly string[]): Order | string {
   const models = race
     .split(',')
     .map((name) => name.trim())
     .filter(Boolean);
   if (id.trim() === '' || type.trim() === '') return 'a batch needs a name and a type';
-  if (!/^(\d*\.?\d+)?$/.test(budget.trim())) return 'the budget must be a number, such as 2.50';
+  if (!isTaskId(id.trim()) || id.trim().length > inputBounds.idLength)
+    return `the name of a batch begins with a letter or a digit, and has at most ${inputBounds.idLength} letters (A to Z), digits and the characters . _ : @ -, but no spaces`;
+  if (budget.trim() !== '' && !isAmount(budget)) return 'the budget must be a number, such as 2.50';
   if (agree.trim() !== '' && !(Number(agree) >= 2 && Number(agree) <= models.length))
     return 'an agreement needs 2 models or more, and at most as many as you have named';
   try {
@@ -124,16 +159,38 @@ export async function submitDraft(id: string, list: PayloadList): Promise<number
   let created = 0;
   sentRows.value = 0;
   try {
-    for await (const taken of feedRows(list, (part) => sendPart(id, { ...part, ...order }, given))) {
+    const budget = await budgetOfTerms(id, order, given);
+    for await (const taken of feedRows(list, (part) => sendPart(id, { ...part, ...order, budget }, given))) {
       created += taken.created;
       sentRows.value += taken.created + taken.existed;
     }
+    if (list.trialOf !== undefined) trial.value = { id, budget };
     return created;
   } catch (error) {
     throw error instanceof Refusal ? error : new Refusal(400, reasonOf(error));
   } finally {
     sentRows.value = undefined;
   }
+}
+
+/**
+ * The budget that a submission must name: that with which the batch began. If the form has another one after a trial,
+ * this sets it first, so that no further row starts under the old one.
+ */
+async function budgetOfTerms(id: string, order: Order, given: Draft | undefined): Promise<object | undefined> {
+  const batch = await get<Batch>(batchPath(id)).catch(unlessMissing);
+  const tried = trial.peek()?.id === id ? trial.peek() : undefined;
+  if (batch === undefined || (tried ?? batch.trialOf) === undefined || given?.phase.is !== 'read') return order.budget;
+  const { budget } = tried ?? batch;
+  if (order.budget?.usd === batch.budget?.['usd']) return budget;
+  if (order.budget === undefined) throw new Refusal(400, `Enter a budget: batch ${id} has one, which can be changed but not removed.`);
+  // Rows that the batch has change nothing. But the node refuses them if the batch is another one.
+  const { list, firstRows } = given.phase;
+  const known = { columns: list.columns, total: list.total, payloads: firstRows.slice(0, Math.min(batch.submitted, list.total - 1)) };
+  await sendPart(id, { ...known, ...order, budget }, given);
+  trial.value = { id, budget };
+  await setBudget(id, terms.peek().budget);
+  return budget;
 }
 
 /** Waits while the queue is full, unless the person discards the draft. */

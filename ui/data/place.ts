@@ -38,8 +38,18 @@ addEventListener('hashchange', () => (place.value = readPlace()));
 export const linkTo = (page: string, id?: string): string => (id === undefined ? `#/${page}` : `#/${page}/${encodeURIComponent(id)}`);
 
 /** The link to the first items of this page with other filters. */
-export const linkWith = (changes: Place['query']): string =>
-  withQuery(linkTo(place.value.page, place.value.id), { ...place.value.query, cursor: undefined, ...changes });
+export function linkWith(changes: Place['query']): string {
+  const { page, id, query } = place.value;
+  const filters = Object.entries(query).filter(([name]) => !name.endsWith('cursor'));
+  return withQuery(linkTo(page, id), { ...Object.fromEntries(filters), ...changes });
+}
+
+/** The values that the address has for these filters. */
+export const filtersIn = (names: readonly string[]): Place['query'] =>
+  Object.fromEntries(names.map((name) => [name, place.value.query[name]]));
+
+/** The pairs of a filter such as `team=red, zone=eu`. */
+export const pairsIn = (text = ''): readonly string[] => text.split(/,\s*(?=[^,=]+=)/);
 
 /** The link to the table of the tasks with these filters. */
 export const linkToTasks = (filter: Query): string => withQuery(linkTo('tasks'), { view: 'table', ...filter });

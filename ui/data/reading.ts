@@ -9,7 +9,7 @@ export interface Read<T> {
   readonly error?: Refusal;
 }
 
-interface Occasions<T> {
+export interface Occasions<T> {
   /** News after which the answer may be different. */
   readonly on: readonly Topic[];
   /** Time after which to read again without news, for changes that have no event. */

@@ -1,11 +1,12 @@
 import type { Agent, Batch, Page, Queue, Split, Status, Task, Vote, WaitingList } from './answers.ts';
-import { Reading } from './reading.ts';
+import { findPage } from './paging.ts';
+import { type Occasions, Reading } from './reading.ts';
 import { get } from './request.ts';
 
 // Readings that several pages share.
 
 /** Most items of a list. */
-export const windowSize = 200;
+const windowSize = 200;
 
 export const heldStates = ['running', 'assigned', 'cancelling'] as const;
 
@@ -17,15 +18,21 @@ export const waiting = new Reading(() => get<WaitingList>('/v1/waiting'), {
   againMs: ({ items }) => (items.some(({ gate }) => ['rest', 'review', 'landing'].includes(gate)) ? 10_000 : undefined),
 });
 
-export const queues = new Reading(() => get<Page<Queue>>('/v1/queues', { limit: 1000 }), { on: ['task', 'queue'] });
+export const queues = new Reading(() => findPage<Queue>('/v1/queues', {}, Infinity), { on: ['task', 'queue'] });
 
 export const batches = new Reading(() => get<Page<Batch>>('/v1/batches', { limit: windowSize }), { on: ['task'], gapMs: 1000 });
 
 /** Ballots have no events. */
-export const votes = new Reading(() => get<Page<Vote>>('/v1/votes', { limit: 50 }), {
+export const voteOccasions: Occasions<Page<Vote>> = {
   on: ['vote'],
   againMs: ({ items }) => (items.some(({ state }) => state === 'open') ? 2000 : undefined),
-});
+};
+
+/** The open votes come first, and are usually few. */
+export const votes = new Reading(async () => {
+  const first = await get<Page<Vote>>('/v1/votes', { limit: 50 });
+  return first.cursor !== undefined && first.items.at(-1)?.state === 'open' ? await get<Page<Vote>>('/v1/votes', { limit: 1000 }) : first;
+}, voteOccasions);
 
 /** Suspicions come from gossip, and have no events. */
 export const agents = new Reading(() => get<Page<Agent>>('/v1/agents', { limit: windowSize }), {
@@ -36,10 +43,12 @@ export const agents = new Reading(() => get<Page<Agent>>('/v1/agents', { limit: 
 
 export const held = new Reading(() => tasksIn(heldStates, { limit: windowSize }), { on: ['task', 'progress'] });
 
-export const splits = new Reading(() => get<Page<Split>>('/v1/partition/history', { limit: 20 }), {
+export const splitOccasions: Occasions<Page<Split>> = {
   on: ['partition', 'links'],
   againMs: ({ items }) => (items.at(-1)?.endMs === null ? 5000 : undefined),
-});
+};
+
+export const splits = new Reading(() => get<Page<Split>>('/v1/partition/history', { limit: 20 }), splitOccasions);
 
 /** The first tasks of each state together. `cursor` only says that there are more. */
 export async function tasksIn(

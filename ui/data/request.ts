@@ -37,11 +37,18 @@ export class Refusal extends Error {
 
 export const refusalOf = (error: unknown): Refusal => (error instanceof Refusal ? error : new Refusal(0, 'the node does not answer'));
 
-export type Query = Readonly<Record<string, string | number | undefined>>;
+/** For `catch`: turns the absence of a thing into undefined. */
+export function unlessMissing(error: unknown): undefined {
+  if (refusalOf(error).status !== 404) throw error;
+}
+
+export type Query = Readonly<Record<string, string | number | readonly string[] | undefined>>;
 
 /** A path with the query's values that are given. */
 export function withQuery(path: string, query: Query): string {
-  const given = Object.entries(query).flatMap(([name, value]) => (value === undefined || value === '' ? [] : [[name, String(value)]]));
+  const given = Object.entries(query).flatMap(([name, value]) =>
+    [value ?? []].flat().flatMap((each) => (each === '' ? [] : [[name, String(each)]])),
+  );
   return given.length === 0 ? path : `${path}?${new URLSearchParams(given).toString()}`;
 }
 

@@ -2,7 +2,7 @@ import { useMemo } from 'preact/hooks';
 import type { OpenChange } from '../../src/contract/reviews.ts';
 import { conflictingPaths, type Footprint, footprintOf } from './conflicts.ts';
 import { useRead } from './reading.ts';
-import { getFile, refusalOf } from './request.ts';
+import { getFile, unlessMissing } from './request.ts';
 
 /** Another change that conflicts with a change. */
 interface Rival {
@@ -40,10 +40,7 @@ export function useRivals(changes: readonly OpenChange[]): Rivals | undefined {
 
 /** Undefined if the patch is missing or malformed. */
 async function readFootprint({ task, fence }: OpenChange): Promise<Footprint | undefined> {
-  const file = await getFile(task, 'change.patch', fence).catch((error: unknown) => {
-    if (refusalOf(error).status !== 404) throw error;
-    return undefined;
-  });
+  const file = await getFile(task, 'change.patch', fence).catch(unlessMissing);
   return await file
     ?.text()
     .then(footprintOf)

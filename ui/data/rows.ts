@@ -3,24 +3,7 @@ import { shareText } from '../../src/table/trial.ts';
 import type { Batch, Rows } from './answers.ts';
 import { batchPath } from './changes.ts';
 import { download } from './download.ts';
-import { get, type Query, Refusal } from './request.ts';
-
-/** A node's page of rows ends with each 256th at the latest, so this size divides that. */
-const pageSize = 64;
-
-/**
- * The next rows that meet a filter. A node looks at only so many rows for one request, so this asks until the page is
- * full or the batch ends. `goesOn` gets the page so far after each request, and can stop the search.
- */
-export async function findRows(id: string, filter: Query, cursor: string, goesOn: (found: Rows) => boolean): Promise<Rows> {
-  let found: Rows = { items: [], cursor };
-  do {
-    const query = { ...filter, cursor: found.cursor, limit: pageSize - found.items.length, changes: 'true' };
-    const page = await get<Rows>(`${batchPath(id)}/rows`, query);
-    found = { ...page, items: [...found.items, ...page.items], gaps: found.gaps ?? page.gaps };
-  } while (found.cursor !== undefined && found.items.length < pageSize && goesOn(found));
-  return found;
-}
+import { get, Refusal } from './request.ts';
 
 async function* pagesOf(id: string): AsyncGenerator<Rows['items']> {
   for (let cursor: string | undefined = '0'; cursor !== undefined;) {

@@ -1,6 +1,7 @@
 import { causeOf } from '../../src/contract/cause.ts';
 import type { Gaps, Listed, Page } from './answers.ts';
 import { periods, timeOf } from './periods.ts';
+import { pairsIn } from './place.ts';
 import { get, type Query, type Refusal, refusalOf } from './request.ts';
 
 /** Fields of the address. `state` may list several, `last` names a period, and `cause` is that of a failure. */
@@ -27,8 +28,13 @@ export const timeOfTask = ({ endedAt, createdAt }: Listed): number => Date.parse
 const causeOfTask = ({ error, reason, history, state }: Listed): string => causeOf(error, reason ?? history?.at(-1)?.reason ?? state);
 
 /** The newest tasks that meet a filter, from the state and the history together. */
-export async function searchTasks({ state, last, since = last, cause, ...others }: Filter, depth: number): Promise<Found> {
-  const query = { ...others, since: since !== undefined && periods.has(since) ? timeOf(since) : since, order: 'newest' };
+export async function searchTasks({ state, last, since = last, cause, label, ...others }: Filter, depth: number): Promise<Found> {
+  const query = {
+    ...others,
+    label: pairsIn(label),
+    since: since !== undefined && periods.has(since) ? timeOf(since) : since,
+    order: 'newest',
+  };
   const meets = (task: Listed): boolean => cause === undefined || causeOfTask(task) === cause;
   const states = state?.split(',');
   const ends = states?.filter(hasEnded).join(',');

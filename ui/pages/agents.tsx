@@ -1,65 +1,65 @@
 import { drawWork, type WorkBar } from '../../sim/picture/timeline.ts';
-import type { Agent, Page } from '../data/answers.ts';
+import type { Agent } from '../data/answers.ts';
 import { journal } from '../data/journal.ts';
-import { linkTo, place } from '../data/place.ts';
+import { usePaged } from '../data/paging.ts';
+import { filtersIn, linkTo, linkToTasks, pairsIn } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
-import { held, nameOf, windowSize } from '../data/readings.ts';
+import { held, nameOf } from '../data/readings.ts';
 import { change, get } from '../data/request.ts';
 import { nowMs } from '../data/stream.ts';
 import { Action, Actions } from '../parts/actions.tsx';
-import { AgentLink, Card, Facts, Heading, Loaded, NoAgents, Pager, Pill, Table } from '../parts/basics.tsx';
+import { AgentLink, Card, Facts, Heading, Loaded, NoAgents, Pill, Table } from '../parts/basics.tsx';
+import { Filters } from '../parts/filters.tsx';
+import { isBlank, List } from '../parts/list.tsx';
 import { Legend, Picture } from '../parts/picture.tsx';
 import { TaskTable } from '../parts/task-table.tsx';
 import { clock, counted, date, duration, elapsed } from '../words.ts';
 
-const maxLanes = 40;
+const maxLanes = 20;
 /** Suspicions come from gossip, and have no events. */
 const occasions = { on: ['agent', 'task', 'breaker', 'links'], gapMs: 1000, againMs: () => 5000 } as const;
 
 const statusOf = ({ status, rest }: Agent): string => (status === 'available' && rest !== undefined ? 'resting' : status);
 
+/** Those of `quorate agent query`. */
+const filterNames = ['search', 'all', 'any', 'none', 'where', 'swarm', 'status'];
+
 export function Agents() {
-  const { cursor = '' } = place.value.query;
-  const read = useRead(cursor, () => get<Page<Agent>>('/v1/agents', { cursor, limit: windowSize }), occasions);
+  const filter = filtersIn(filterNames);
+  const paged = usePaged<Agent>({ path: '/v1/agents', filter: { ...filter, where: pairsIn(filter['where']) }, ...occasions });
   return (
     <>
       <Heading title="Agents" />
-      <Loaded read={read}>
-        {(page) =>
-          page.items.length === 0 ? (
-            <section class="card">
-              <NoAgents />
-            </section>
-          ) : (
-            <>
-              <Lanes names={page.items.map(({ id }) => id)} />
-              <Reservations />
-              <Card title="Registered">
-                <Table
-                  heads={['Agent', 'Status', 'Holds', 'Capabilities', 'Node', 'Last heard']}
-                  items={page.items}
-                  keyOf={({ id }) => id}
-                  cells={(agent) => [
-                    <div class="name">
-                      <a href={linkTo('agents', agent.id)}>{agent.id}</a>
-                      <span class="quiet">{doubtsAbout(agent)}</span>
-                    </div>,
-                    <Pill state={statusOf(agent)} />,
-                    `${agent.load ?? 0} of ${agent.concurrency}`,
-                    agent.capabilities.join(', '),
-                    nameOf(agent.node),
-                    heardOf(agent),
-                  ]}
-                />
-                <Pager page={page} />
-              </Card>
-            </>
-          )
-        }
-      </Loaded>
+      <Filters names={filterNames} />
+      <Lanes names={paged.data?.items.map(({ id }) => id) ?? []} />
+      <Card title="Registered">
+        <List of="agents" paged={paged} empty={<NoAgents />}>
+          {(items) => (
+            <Table
+              heads={['Agent', 'Status', 'Holds', 'Capabilities', 'Node', 'Last heard']}
+              items={items}
+              keyOf={({ id }) => id}
+              cells={cellsOf}
+            />
+          )}
+        </List>
+      </Card>
+      <Reservations />
     </>
   );
 }
+
+const cellsOf = (agent: Agent) => [
+  <div class="name">
+    <a href={linkTo('agents', agent.id)}>{agent.id}</a>
+    <span class="quiet">{doubtsAbout(agent)}</span>
+  </div>,
+  <Pill state={statusOf(agent)} />,
+  `${agent.load ?? 0} of ${agent.concurrency}`,
+  agent.capabilities.join(', '),
+  nameOf(agent.node),
+  heardOf(agent),
+];
 
 export function AgentPage({ id }: { readonly id: string }) {
   const path = `/v1/agents/${encodeURIComponent(id)}`;
@@ -74,7 +74,7 @@ export function AgentPage({ id }: { readonly id: string }) {
       <Heading title={id} lead={lead} back="Agents" />
       {read.data?.rest !== undefined && (
         <Actions>
-          <Action label="End the rest" run={() => change('POST', `${path}/wake`)} done={`${id} no longer rests.`} />
+          <Action label="End the rest" needs={['work']} run={() => change('POST', `${path}/wake`)} done={`${id} no longer rests.`} />
         </Actions>
       )}
       <div class="sides">
@@ -105,7 +105,7 @@ export function AgentPage({ id }: { readonly id: string }) {
           </Loaded>
         </Card>
       </div>
-      <Card title="Tasks">
+      <Card title="Tasks" aside={<a href={linkToTasks({ agent: id })}>Search them</a>}>
         <TaskTable filter={{ agent: id }} />
       </Card>
     </>
@@ -121,20 +121,29 @@ interface Reservation {
 }
 
 function Reservations({ agent }: { readonly agent?: string }) {
-  const { data } = useRead('', () => get<Page<Reservation>>('/v1/reservations', { agent, limit: windowSize }), { on: ['reservation'] });
-  return data === undefined || data.items.length === 0 ? null : (
-    <Card title="Reserved files" aside={data.cursor === undefined ? undefined : `the first ${windowSize}`}>
-      <Table
-        heads={['Path', 'Agent', 'Why', 'Until']}
-        items={data.items}
-        keyOf={({ id }) => id}
-        cells={({ path, agent: holder, why, until }) => [
-          <code class="value">{path}</code>,
-          <AgentLink id={holder} />,
-          why && <span class="value">{why}</span>,
-          clock(Date.parse(until)),
-        ]}
-      />
+  const paged = usePaged<Reservation>({
+    path: '/v1/reservations',
+    filter: { agent, ...filtersIn(['search']) },
+    name: 'files',
+    on: ['reservation'],
+  });
+  return isBlank(paged) ? null : (
+    <Card title="Reserved files">
+      <List of="reserved files" paged={paged}>
+        {(items) => (
+          <Table
+            heads={['Path', 'Agent', 'Why', 'Until']}
+            items={items}
+            keyOf={({ id }) => id}
+            cells={({ path, agent: holder, why, until }) => [
+              <code class="value">{path}</code>,
+              <AgentLink id={holder} />,
+              why && <span class="value">{why}</span>,
+              clock(Date.parse(until)),
+            ]}
+          />
+        )}
+      </List>
     </Card>
   );
 }
@@ -157,7 +166,7 @@ function doubtsAbout({ evidence, breaker, rest }: Agent): string {
     .join(' ');
 }
 
-/** The last hour, or as much of it as had work. */
+/** The last hour, or as much of it as had work. An agent without work has no lane. */
 function Lanes({ names }: { readonly names: readonly string[] }) {
   const tasks = useReading(held).data?.items ?? [];
   const toMs = nowMs.value + 1000;
@@ -165,12 +174,9 @@ function Lanes({ names }: { readonly names: readonly string[] }) {
   for (const bar of journal.attempts.values()) if (bar.toMs > toMs - 3_600_000) bars.get(bar.agent)?.push(bar);
   for (const { id, agent = '', assignedAt } of tasks)
     if (assignedAt !== undefined) bars.get(agent)?.push({ task: id, fromMs: Date.parse(assignedAt), toMs, outcome: 'running' });
-  const all = [...bars].map(([name, own]) => ({ name, bars: own }));
-  // If there are too many, idle agents give way.
-  const lanes = (all.length > maxLanes ? all.toSorted((a, b) => Math.sign(b.bars.length) - Math.sign(a.bars.length)) : all).slice(
-    0,
-    maxLanes,
-  );
+  const all = [...bars].flatMap(([name, own]) => (own.length === 0 ? [] : { name, bars: own }));
+  if (all.length === 0) return null;
+  const lanes = all.slice(0, maxLanes);
   const firstMs = lanes.flatMap((lane) => lane.bars).reduce((least, { fromMs }) => Math.min(least, fromMs), toMs);
   const spanMs = 60_000 * ([1, 2, 3, 5, 10, 15, 30].find((minutes) => toMs - minutes * 60_000 <= firstMs) ?? 60);
   const span = spanMs === 60_000 ? 'the last minute' : `the last ${spanMs / 60_000} minutes`;

@@ -1,14 +1,18 @@
-import type { Batch, Page } from '../data/answers.ts';
-import { batchPath, changeRows } from '../data/changes.ts';
-import { linkTo, place } from '../data/place.ts';
+import type { Batch } from '../data/answers.ts';
+import { batchPath, changeRows, setBudget } from '../data/changes.ts';
+import { usePaged } from '../data/paging.ts';
+import { filtersIn, linkTo } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
-import { change, get, isReadOnly } from '../data/request.ts';
+import { change, get } from '../data/request.ts';
+import { may } from '../data/rights.ts';
 import { failuresIn, useTrend } from '../data/stats.ts';
 import { Action, Actions, PauseAction } from '../parts/actions.tsx';
-import { Card, Empty, Facts, Heading, Loaded, Pager, Since, Text } from '../parts/basics.tsx';
+import { Card, Empty, Facts, Heading, Loaded, Since, Text } from '../parts/basics.tsx';
 import { BatchRows } from '../parts/batch-rows.tsx';
 import { BatchShares, BatchState, BatchTable, FailedAttempts } from '../parts/batch-table.tsx';
 import { Causes } from '../parts/causes.tsx';
+import { Filters } from '../parts/filters.tsx';
+import { List } from '../parts/list.tsx';
 import { NewBatch, TrialNote } from '../parts/new-batch.tsx';
 import { Trends } from '../parts/trends.tsx';
 import { TrialEstimate } from '../parts/trial-estimate.tsx';
@@ -19,27 +23,21 @@ const pageSize = 64;
 const occasions = { on: ['task'], gapMs: 1000, againMs: () => 10_000 } as const;
 
 export function Batches() {
-  const { cursor } = place.value.query;
-  const read = useRead(cursor ?? '', () => get<Page<Batch>>('/v1/batches', { cursor, limit: pageSize }), occasions);
+  const paged = usePaged<Batch>({ path: '/v1/batches', filter: filtersIn(['search']), size: pageSize, ...occasions });
+  const empty = (
+    <Empty title="No batches" command="quorate task submit look --from customers.csv --id spring">
+      Each row of a file becomes a task, and the results come back as a table.
+    </Empty>
+  );
   return (
     <>
       <Heading title="Batches" />
-      {!isReadOnly && <NewBatch />}
+      {may('submit') && <NewBatch />}
+      <Filters names={['search']} />
       <section class="card">
-        <Loaded read={read}>
-          {(page) =>
-            page.items.length === 0 ? (
-              <Empty title="No batches" command="quorate task submit look --from customers.csv --id spring">
-                Each row of a file becomes a task, and the results come back as a table.
-              </Empty>
-            ) : (
-              <>
-                <BatchTable items={page.items} />
-                <Pager page={page} />
-              </>
-            )
-          }
-        </Loaded>
+        <List of="batches" paged={paged} empty={empty}>
+          {(items) => <BatchTable items={items} />}
+        </List>
       </section>
     </>
   );
@@ -56,7 +54,7 @@ export function BatchPage({ id }: { readonly id: string }) {
         {(batch) => (
           <>
             <TrialEstimate batch={batch} />
-            <TrialNote id={id} />
+            <TrialNote batch={batch} />
             <Summary batch={batch} />
             {batch.source !== undefined && (
               <p>
@@ -74,21 +72,32 @@ export function BatchPage({ id }: { readonly id: string }) {
   );
 }
 
-const BatchActions = ({ batch: { id, state, paused, counts } }: { readonly batch: Batch }) => (
+const BatchActions = ({ batch: { id, state, paused, counts, budget } }: { readonly batch: Batch }) => (
   <Actions>
     {failuresIn(counts) > 0 && (
       <Action
         label="Retry failed rows"
+        needs={['submit']}
         run={() => changeRows(`${batchPath(id)}/retry`)}
         done={(count) => `${counted(count, 'row')} retried.`}
       />
     )}
     {(state !== 'ended' || paused) && (
-      <PauseAction name={`Batch ${id}`} isPaused={paused} run={(verb) => change('POST', `${batchPath(id)}/${verb}`)} />
+      <PauseAction name={`Batch ${id}`} needs={['submit']} isPaused={paused} run={(verb) => change('POST', `${batchPath(id)}/${verb}`)} />
+    )}
+    {state !== 'ended' && budget !== undefined && (
+      <Action
+        label="Set the budget"
+        field="Budget in USD"
+        needs={['approve']}
+        run={(text) => setBudget(id, text)}
+        done={`${id} has a new budget.`}
+      />
     )}
     {state !== 'ended' && (
       <Action
         label="Cancel the rest"
+        needs={['submit']}
         run={() => changeRows(`${batchPath(id)}/cancel`)}
         asks={`Cancel all unfinished rows of ${id}?`}
         done={(count) => `${counted(count, 'row')} cancelled.`}

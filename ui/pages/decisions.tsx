@@ -1,86 +1,106 @@
 import { drawBallots } from '../../sim/picture/ballots.ts';
 import { changeInSubject } from '../../src/core/change-vote.ts';
 import { emptyDigest, meaningOf } from '../../src/core/vote-meaning.ts';
-import type { Vote } from '../data/answers.ts';
-import { download } from '../data/download.ts';
-import { linkTo } from '../data/place.ts';
+import type { Vote, Waiting } from '../data/answers.ts';
+import { pagedIn, usePaged } from '../data/paging.ts';
+import { filtersIn, linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
-import { hasTooFewVoters, lacksBallot, nameOf, status, votes, waiting } from '../data/readings.ts';
+import { hasTooFewVoters, lacksBallot, nameOf, status, voteOccasions, waiting } from '../data/readings.ts';
 import { get, Refusal } from '../data/request.ts';
-import { BallotActions } from '../parts/actions.tsx';
+import { nowMs } from '../data/stream.ts';
+import { BallotActions, Download } from '../parts/actions.tsx';
 import { Card, Command, Empty, Facts, Heading, Loaded, Pill, Table, Text, toneOf } from '../parts/basics.tsx';
 import { useChange } from '../parts/change.tsx';
-import { keyOfWaiting, MoreNeeds, Proof, useNeeds, WaitingNeed } from '../parts/needs.tsx';
+import { Filters } from '../parts/filters.tsx';
+import { List } from '../parts/list.tsx';
+import { keyOfWaiting, MoreNeeds, Proof, useNeeds, VoteNeed, WaitingNeed } from '../parts/needs.tsx';
 import { Picture } from '../parts/picture.tsx';
-import { counted, number, quoted, spaced } from '../words.ts';
+import { counted, date, elapsed, number, quoted, spaced } from '../words.ts';
 
 /** Each needs a request for its payload. */
-const maxNeeds = 30;
+const needsPerPage = 30;
+/** Each has a picture. */
+const votesPerPage = 50;
+
+const textsOf = (need: Waiting | Vote) =>
+  'gate' in need ? [need.task, need.title, need.prompt, need.agent, need.batch, need.queue, need.gate] : [need.subject, need.kind, need.id];
 
 export function Decisions() {
-  const { items } = useNeeds();
-  const read = useReading(votes);
+  const { items, open } = useNeeds();
+  const { data, ...read } = waiting.read.value;
+  const needs = pagedIn({ ...read, data: data && { items: [...open, ...items] } }, textsOf, { size: needsPerPage, name: 'needs' });
+  const nothing = (
+    <Empty title="Nothing waits for a person" command="quorate task submit deploy --approval person">
+      A task can wait for your approval, and an agent can ask you a question.
+    </Empty>
+  );
   return (
     <>
       <Heading
         title="Decisions"
         lead="The log proves an approval or an answer to those who trust this cluster. A certificate proves a vote to anyone."
       />
+      <Filters names={['search']} />
       <Card
-        title="Approvals and questions"
-        aside={items.length > maxNeeds ? `the first ${maxNeeds} of ${number(items.length)}` : undefined}
+        title="Approvals, questions and ballots"
+        aside={needs.found.length > needsPerPage ? `${number(needs.found.length)} in all` : undefined}
       >
-        {items.length === 0 ? (
-          <Loaded read={waiting.read.value}>
-            {() => (
-              <Empty title="Nothing waits for a person" command="quorate task submit deploy --approval person">
-                A task can wait for your approval, and an agent can ask you a question.
-              </Empty>
-            )}
-          </Loaded>
-        ) : (
-          <ul class="needs">
-            {items.slice(0, maxNeeds).map((item) => (
-              <WaitingNeed key={keyOfWaiting(item)} item={item} />
+        <List of="approvals, questions or ballots" paged={needs} empty={nothing}>
+          {(shown) => (
+            <ul class="needs">
+              {shown.map((need) =>
+                'gate' in need ? <WaitingNeed key={keyOfWaiting(need)} item={need} /> : <VoteNeed key={need.id} vote={need} />,
+              )}
+            </ul>
+          )}
+        </List>
+        <MoreNeeds />
+      </Card>
+      <Votes />
+    </>
+  );
+}
+
+function Votes() {
+  const paged = usePaged<Vote>({ path: '/v1/votes', filter: filtersIn(['search']), size: votesPerPage, ...voteOccasions });
+  const empty = (
+    <Empty title="No votes yet" command={hasTooFewVoters() ? 'quorate member token' : 'quorate vote open release:1.4 --open-for 10m'}>
+      The members vote, and the outcome holds even if some of them lie.
+      {hasTooFewVoters() && ' That needs four voters; a token lets another node join.'}
+    </Empty>
+  );
+  return (
+    <Card title="Votes" aside="the open ones first, then the newest">
+      <List of="votes" paged={paged} empty={empty}>
+        {(items) => (
+          <ul class="votes">
+            {items.map((vote) => (
+              <li key={vote.id} data-item>
+                <div class="name">
+                  <a href={linkTo('decisions', vote.id)}>{vote.subject}</a>
+                  <span class="quiet">
+                    {vote.task !== undefined && <bdi>{`Task ${vote.task} asks: ${vote.step} · `}</bdi>}
+                    {vote.kind}
+                    <Proof isVote />
+                  </span>
+                </div>
+                <Outcome vote={vote} />
+                <Picture draw={(width) => drawBallots(named(vote), width)} />
+              </li>
             ))}
           </ul>
         )}
-        <MoreNeeds />
-      </Card>
-      <Card title="Votes" aside={read.data?.cursor === undefined ? undefined : 'open ones, and the newest'}>
-        <Loaded read={read}>
-          {({ items: all }) =>
-            all.length === 0 ? (
-              <Empty
-                title="No votes yet"
-                command={hasTooFewVoters() ? 'quorate member token' : 'quorate vote open release:1.4 --open-for 10m'}
-              >
-                The members vote, and the outcome holds even if some of them lie.
-                {hasTooFewVoters() && ' That needs four voters; a token lets another node join.'}
-              </Empty>
-            ) : (
-              <ul class="votes">
-                {all.map((vote) => (
-                  <li key={vote.id} data-item>
-                    <div class="name">
-                      <a href={linkTo('decisions', vote.id)}>{vote.subject}</a>
-                      <span class="quiet">
-                        {vote.task !== undefined && <bdi>{`Task ${vote.task} asks: ${vote.step} · `}</bdi>}
-                        {vote.kind}
-                        <Proof isVote />
-                      </span>
-                    </div>
-                    <Outcome vote={vote} />
-                    <Picture draw={(width) => drawBallots(named(vote), width)} />
-                  </li>
-                ))}
-              </ul>
-            )
-          }
-        </Loaded>
-      </Card>
-    </>
+      </List>
+    </Card>
   );
+}
+
+/** A member names the times of its votes, so they may be no dates. */
+const dateOf = (atMs: number): string => (Number.isNaN(new Date(atMs).getTime()) ? 'no valid date' : date(atMs));
+
+function TimeLeft({ vote: { leftMs, openedMs, timeoutMs } }: { readonly vote: Vote }) {
+  const ms = leftMs ?? openedMs + timeoutMs - nowMs.value;
+  return <span class="figure">{ms > 0 ? elapsed(ms) : 'none'}</span>;
 }
 
 const named = (vote: Vote): Vote => ({ ...vote, ballots: vote.ballots.map(({ node, choice }) => ({ node: nameOf(node), choice })) });
@@ -131,7 +151,11 @@ export function VotePage({ id }: { readonly id: string }) {
                   'Asked by': vote.task && <a href={linkTo('tasks', vote.task)}>{vote.task}</a>,
                   Kind: vote.kind,
                   Means: meaningOf(vote, nameOf),
-                  'Opened at': nameOf(vote.proposer),
+                  Opened: dateOf(vote.openedMs),
+                  'Opened by': nameOf(vote.proposer),
+                  'Time left': vote.state === 'open' && <TimeLeft vote={vote} />,
+                  'Act by': ['evict', 'membership'].includes(vote.kind) ? 'if approved, until the next epoch' : dateOf(vote.notAfterMs),
+                  'Signed by': vote.certificate?.signers.map(nameOf).join(', '),
                   Quorum: `${vote.quorum} of ${vote.n}`,
                   Tolerates: counted(vote.f, 'lying member'),
                   Id: <code>{vote.id}</code>,
@@ -192,7 +216,6 @@ function Ballots({ vote }: { readonly vote: Vote }) {
 
 function Certificate({ vote: { id, certificate } }: { readonly vote: Vote }) {
   const file = `certificate-${id.slice(0, 8)}.json`;
-  const save = (): void => download(file, `${JSON.stringify(certificate, null, 2)}\n`);
   return (
     <Card title="Certificate">
       {certificate === undefined ? (
@@ -203,9 +226,7 @@ function Certificate({ vote: { id, certificate } }: { readonly vote: Vote }) {
             It proves the outcome without the cluster. Check it with a genesis that you trust; if members have changed, add{' '}
             <code>--chain</code>.
           </p>
-          <button type="button" class="main" onClick={save}>
-            Download the certificate
-          </button>
+          <Download label="Download the certificate" name={file} content={`${JSON.stringify(certificate, null, 2)}\n`} look="main" />
           <Command text={`quorate vote verify ${file} --genesis genesis.json`} />
         </div>
       )}

@@ -1,28 +1,28 @@
 import { periods, shownPeriod } from '../data/periods.ts';
-import { place } from '../data/place.ts';
+import { filtersIn, pairsIn } from '../data/place.ts';
 import { failedStates, useStats } from '../data/stats.ts';
 import { Empty, Heading, Loaded } from '../parts/basics.tsx';
 import { Causes } from '../parts/causes.tsx';
 import { Filters, PeriodSwitch } from '../parts/filters.tsx';
 import { StatsNotes } from '../parts/trends.tsx';
 
-const filterNames = ['queue', 'type', 'agent', 'batch', 'label'];
+const filterNames = ['queue', 'type', 'agent', 'batch', 'label', 'correlation', 'prefix'];
 
 export function Errors() {
   const last = shownPeriod();
-  const filter = Object.fromEntries(filterNames.map((name) => [name, place.value.query[name]]));
-  const read = useStats({ ...filter, state: failedStates }, last);
+  const filter = filtersIn(filterNames);
+  const read = useStats({ ...filter, label: pairsIn(filter['label']), state: failedStates }, last);
   return (
     <>
-      <Heading title="Errors" lead="Tasks that have no attempt or no time left, and were not retried.">
+      <Heading title="Errors" lead="Tasks that have no attempt or no time left, and were neither retried nor dismissed.">
         <PeriodSwitch shown={last} />
       </Heading>
-      <Filters names={filterNames} />
+      <Filters names={['search', ...filterNames]} />
       <Loaded read={read}>
         {(stats) => (
           <>
             <StatsNotes stats={stats} />
-            <Causes stats={stats} filter={{ ...filter, last }} most={Infinity} />
+            <Causes stats={stats} filter={{ ...filter, last }} most="all" />
             {stats.causes.length === 0 && (
               <section class="card">
                 <Empty title={`No failures in the last ${periods.get(last)?.words}`} />

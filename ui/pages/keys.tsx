@@ -1,62 +1,68 @@
-import type { Key, Page } from '../data/answers.ts';
-import { linkTo, linkWith, place } from '../data/place.ts';
+import type { Key } from '../data/answers.ts';
+import { usePaged } from '../data/paging.ts';
+import { filtersIn, linkTo, linkWith } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
-import { windowSize } from '../data/readings.ts';
 import { get } from '../data/request.ts';
-import { Card, Empty, Heading, Loaded, Pager, Table, Text } from '../parts/basics.tsx';
+import { Card, Empty, Heading, Loaded, Table, Text } from '../parts/basics.tsx';
 import { Filters } from '../parts/filters.tsx';
+import { isBlank, List } from '../parts/list.tsx';
 import { Locks } from '../parts/locks.tsx';
-import { counted, number } from '../words.ts';
+import { counted, cut, number } from '../words.ts';
+
+const filterNames = ['search', 'prefix'];
+const foldersPerPage = 30;
 
 export function Keys() {
-  const { prefix = '', cursor } = place.value.query;
-  const read = useRead(JSON.stringify([prefix, cursor]), () => get<Page<Key>>('/v1/kv', { prefix, cursor, limit: windowSize }), {
-    on: ['key'],
-    gapMs: 1000,
-  });
-  const folders = new Set(read.data?.items.flatMap(({ key }) => /^[^/]{0,40}\//.exec(key.slice(prefix.length)) ?? []));
+  const filter = filtersIn(filterNames);
+  const paged = usePaged<Key>({ path: '/v1/kv', filter, size: 200, on: ['key'], gapMs: 1000 });
+  const empty = (
+    <Empty title="No keys yet" command="quorate kv put greeting hello">
+      Agents share notes and settings as keys.
+    </Empty>
+  );
   return (
     <>
       <Heading title="Keys" lead="The version of a key is the log index of its last write." />
-      <Filters names={['prefix']} />
-      {folders.size > 0 && (
+      <Filters names={filterNames} />
+      <Folders prefix={filter['prefix'] ?? ''} />
+      <Locks filter={filter} />
+      <section class="card">
+        <List of="keys" paged={paged} empty={empty}>
+          {(items) => <Table heads={['Key', 'Value', 'Version']} items={items} keyOf={({ key }) => key} cells={cellsOf} />}
+        </List>
+      </section>
+    </>
+  );
+}
+
+const cellsOf = ({ key, value, version }: Key) => [
+  <div class="name">
+    <a href={linkTo('keys', key)}>{key}</a>
+  </div>,
+  <code class="value">{cut(value)}</code>,
+  number(version),
+];
+
+function Folders({ prefix }: { readonly prefix: string }) {
+  const paged = usePaged<{ readonly name: string }>({
+    path: '/v1/key-folders',
+    filter: { prefix },
+    size: foldersPerPage,
+    name: 'folders',
+    on: ['key'],
+    gapMs: 3000,
+  });
+  const parentLength = prefix.lastIndexOf('/') + 1;
+  return isBlank(paged) ? null : (
+    <List of="folders" paged={paged}>
+      {(items) => (
         <nav class="chips" aria-label="Prefixes">
-          {[...folders].slice(0, 20).map((folder) => (
-            <a href={linkWith({ prefix: prefix + folder })}>{folder}</a>
+          {items.map(({ name }) => (
+            <a href={linkWith({ prefix: name })}>{cut(name.slice(parentLength), 40)}</a>
           ))}
         </nav>
       )}
-      <Locks prefix={prefix} />
-      <section class="card">
-        <Loaded read={read}>
-          {(page) => (
-            <>
-              {page.items.length > 0 ? (
-                <Table
-                  heads={['Key', 'Value', 'Version']}
-                  items={page.items}
-                  keyOf={({ key }) => key}
-                  cells={({ key, value, version }) => [
-                    <div class="name">
-                      <a href={linkTo('keys', key)}>{key}</a>
-                    </div>,
-                    <code class="value">{value.slice(0, 200)}</code>,
-                    number(version),
-                  ]}
-                />
-              ) : prefix === '' && cursor === undefined ? (
-                <Empty title="No keys yet" command="quorate kv put greeting hello">
-                  Agents share notes and settings as keys.
-                </Empty>
-              ) : (
-                <Empty title="No such keys" />
-              )}
-              <Pager page={page} />
-            </>
-          )}
-        </Loaded>
-      </section>
-    </>
+    </List>
   );
 }
 

@@ -1,16 +1,17 @@
 import type { EndTally } from '../../src/contract/history-stats.ts';
 import { noEnds } from '../../src/contract/stats-sums.ts';
 import type { Queue } from '../data/answers.ts';
+import { usePaged } from '../data/paging.ts';
 import { shownPeriod } from '../data/periods.ts';
-import { linkTo } from '../data/place.ts';
-import { useRead, useReading } from '../data/reading.ts';
-import { queues } from '../data/readings.ts';
+import { filtersIn, linkTo } from '../data/place.ts';
+import { useRead } from '../data/reading.ts';
 import { change, get } from '../data/request.ts';
 import { failuresIn, useTrend } from '../data/stats.ts';
 import { Actions, PauseAction } from '../parts/actions.tsx';
 import { Activity } from '../parts/activity.tsx';
 import { Facts, Heading, Loaded, Pill, Table } from '../parts/basics.tsx';
-import { PeriodSwitch } from '../parts/filters.tsx';
+import { Filters, PeriodSwitch } from '../parts/filters.tsx';
+import { List } from '../parts/list.tsx';
 import { Shares } from '../parts/shares.tsx';
 import { meanWaitMs, Trends } from '../parts/trends.tsx';
 import { cost, duration, mainCost, number, sentence } from '../words.ts';
@@ -25,7 +26,12 @@ function stateOf({ paused, closed, waiting, running }: Queue): string {
 
 const Pause = ({ queue: { name, paused } }: { readonly queue: Queue }) => (
   <Actions>
-    <PauseAction name={`Queue ${name}`} isPaused={paused} run={(verb) => change('PUT', pathOf(name), { paused: verb === 'pause' })} />
+    <PauseAction
+      name={`Queue ${name}`}
+      needs={['admin']}
+      isPaused={paused}
+      run={(verb) => change('PUT', pathOf(name), { paused: verb === 'pause' })}
+    />
   </Actions>
 );
 
@@ -36,6 +42,7 @@ const QueueShares = ({ queue: { waiting, running }, ends }: { readonly queue: Qu
 export function Queues() {
   const last = shownPeriod();
   const trend = useTrend({ by: 'queue' }, last);
+  const paged = usePaged<Queue>({ path: '/v1/queues', filter: filtersIn(['search']), on: ['task', 'queue'] });
   const byQueue = new Map(trend.data?.groups.map((group) => [group.key, group]));
   const cellsOf = (queue: Queue) => {
     const ends = byQueue.get(queue.name) ?? noEnds;
@@ -56,9 +63,10 @@ export function Queues() {
         <PeriodSwitch shown={last} />
       </Heading>
       <Trends read={trend} />
+      <Filters names={['search']} />
       <section class="card">
-        <Loaded read={useReading(queues)}>
-          {({ items }) => (
+        <List of="queues" paged={paged}>
+          {(items) => (
             <Table
               heads={['Queue', 'State', 'Progress', 'Waiting time', 'Cost', 'Action']}
               items={items}
@@ -66,7 +74,7 @@ export function Queues() {
               cells={cellsOf}
             />
           )}
-        </Loaded>
+        </List>
       </section>
     </>
   );

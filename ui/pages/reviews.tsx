@@ -1,12 +1,16 @@
 import type { OpenChange } from '../../src/contract/reviews.ts';
 import type { Gaps, Task } from '../data/answers.ts';
+import { pagedIn } from '../data/paging.ts';
 import { linkTo, place } from '../data/place.ts';
 import { Reading, useRead, useReading } from '../data/reading.ts';
-import { get, isReadOnly, taskPath } from '../data/request.ts';
+import { get, taskPath } from '../data/request.ts';
+import { may } from '../data/rights.ts';
 import { type Rivals, useRivals } from '../data/rivals.ts';
 import { Card, Empty, GapNote, Heading, Loaded, Pill, Table } from '../parts/basics.tsx';
 import { ChangeSize, ChangeView, RevisionNote, useChange } from '../parts/change.tsx';
+import { Filters } from '../parts/filters.tsx';
 import { LandApproved, LandingProgress } from '../parts/landing.tsx';
+import { List } from '../parts/list.tsx';
 import { counted, listed } from '../words.ts';
 
 /** The reviews of others have no event. */
@@ -23,7 +27,8 @@ export function Reviews() {
   const read = useReading(openChanges);
   const all = read.data?.items ?? [];
   const rivals = useRivals(all);
-  const first = all.find(needsReview);
+  const paged = pagedIn(read, ({ id, title, prompt, batch, repository, stage }) => [id, title, prompt, batch, repository, stage]);
+  const first = paged.found.find(needsReview);
   const underWay = all.flatMap(({ stage, landing }) => (stage === 'landing' ? (landing?.id ?? []) : []));
   return (
     <>
@@ -35,48 +40,42 @@ export function Reviews() {
         )}
       </Heading>
       {[...new Set([place.value.query['landing'], ...underWay])].map((id) => id && <LandingProgress key={id} id={id} />)}
-      <Loaded read={read}>
-        {({ isCut, gaps }) => (
-          <>
-            <GapNote gaps={gaps} />
-            {isCut && <p class="remark">Older changes may be missing here. The page of each batch has all its changes.</p>}
-            {all.length === 0 && <Empty title="No open changes">A change of a coding agent is here until it is merged or rejected.</Empty>}
-            {[...new Set(all.map(groupOf))].map((name) => (
-              <Group key={name} name={name} changes={all.filter((change) => groupOf(change) === name)} rivals={rivals} />
-            ))}
-          </>
-        )}
-      </Loaded>
+      <Filters names={['search']} />
+      <GapNote gaps={read.data?.gaps} />
+      {read.data?.isCut && <p class="remark">Older changes may be missing here. The page of each batch has all its changes.</p>}
+      <List
+        of="open changes"
+        paged={paged}
+        empty={<Empty title="No open changes">A change of a coding agent is here until it is merged or rejected.</Empty>}
+      >
+        {(shown) =>
+          [...new Set(shown.map(groupOf))].map((name) => (
+            <Card key={name} title={name}>
+              <Changes changes={shown.filter((change) => groupOf(change) === name)} rivals={rivals} />
+              <LandApproved changes={paged.found.filter((change) => groupOf(change) === name)} />
+            </Card>
+          ))
+        }
+      </List>
     </>
   );
 }
 
-const Group = ({
-  name,
-  changes,
-  rivals,
-}: {
-  readonly name: string;
-  readonly changes: readonly OpenChange[];
-  readonly rivals: Rivals | undefined;
-}) => (
-  <Card title={name}>
-    <Table
-      heads={['Change', 'Size', 'Conflicts', 'State']}
-      items={changes}
-      keyOf={({ id }) => id}
-      cells={(change) => [
-        <div class="name">
-          <a href={linkTo('reviews', change.id)}>{change.prompt ?? change.id}</a>
-          <span class="quiet">{[change.id, change.title, change.resolution && 'resolution'].filter(Boolean).join(' · ')}</span>
-        </div>,
-        <ChangeSize change={change.resolution ?? change} />,
-        rivals && (rivals.has(change.id) ? <Conflicts id={change.id} rivals={rivals} /> : <span class="quiet">not compared</span>),
-        <Pill state={change.stage} />,
-      ]}
-    />
-    <LandApproved changes={changes} />
-  </Card>
+const Changes = ({ changes, rivals }: { readonly changes: readonly OpenChange[]; readonly rivals: Rivals | undefined }) => (
+  <Table
+    heads={['Change', 'Size', 'Conflicts', 'State']}
+    items={changes}
+    keyOf={({ id }) => id}
+    cells={(change) => [
+      <div class="name">
+        <a href={linkTo('reviews', change.id)}>{change.prompt ?? change.id}</a>
+        <span class="quiet">{[change.id, change.title, change.resolution && 'resolution'].filter(Boolean).join(' · ')}</span>
+      </div>,
+      <ChangeSize change={change.resolution ?? change} />,
+      rivals && (rivals.has(change.id) ? <Conflicts id={change.id} rivals={rivals} /> : <span class="quiet">not compared</span>),
+      <Pill state={change.stage} />,
+    ]}
+  />
 );
 
 function Conflicts({ id, rivals }: { readonly id: string; readonly rivals: Rivals | undefined }) {
@@ -104,7 +103,7 @@ export function ReviewPage({ id }: { readonly id: string }) {
   );
   return (
     <>
-      <Heading title={id} lead={isReadOnly ? undefined : keys} back="Reviews">
+      <Heading title={id} lead={may('approve') ? keys : undefined} back="Reviews">
         <a class="button" href={next} aria-keyshortcuts="n">
           Next <kbd>n</kbd>
         </a>

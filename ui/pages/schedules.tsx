@@ -1,5 +1,6 @@
-import type { Page, Schedule, Task } from '../data/answers.ts';
-import { linkTo, place } from '../data/place.ts';
+import type { Schedule, Task } from '../data/answers.ts';
+import { usePaged } from '../data/paging.ts';
+import { filtersIn, linkTo } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
 import { status } from '../data/readings.ts';
 import { change, get, taskPath } from '../data/request.ts';
@@ -7,7 +8,9 @@ import { hasEnded } from '../data/search.ts';
 import { nowMs } from '../data/stream.ts';
 import { Actions, PauseAction } from '../parts/actions.tsx';
 import { Activity } from '../parts/activity.tsx';
-import { Ago, Empty, Facts, Heading, Loaded, Pager, Pill, Progress, Table } from '../parts/basics.tsx';
+import { Ago, Empty, Facts, Heading, Loaded, Pill, Progress, Table } from '../parts/basics.tsx';
+import { Filters } from '../parts/filters.tsx';
+import { List } from '../parts/list.tsx';
 import { date, elapsed } from '../words.ts';
 
 /** Each row reads its last task. */
@@ -20,7 +23,12 @@ const stateOf = ({ paused, nextAt }: Schedule): string => (paused ? 'paused' : n
 
 const Pause = ({ schedule: { name, paused } }: { readonly schedule: Schedule }) => (
   <Actions>
-    <PauseAction name={`Schedule ${name}`} isPaused={paused === true} run={(verb) => change('POST', `${pathOf(name)}/${verb}`)} />
+    <PauseAction
+      name={`Schedule ${name}`}
+      needs={['admin']}
+      isPaused={paused === true}
+      run={(verb) => change('POST', `${pathOf(name)}/${verb}`)}
+    />
   </Actions>
 );
 
@@ -61,31 +69,27 @@ const cellsOf = (schedule: Schedule) => [
 ];
 
 export function Schedules() {
-  const { cursor } = place.value.query;
-  const read = useRead(cursor ?? '', () => get<Page<Schedule>>('/v1/schedules', { cursor, limit: pageSize }), occasions);
+  const paged = usePaged<Schedule>({ path: '/v1/schedules', filter: filtersIn(['search']), size: pageSize, ...occasions });
+  const empty = (
+    <Empty title="No schedules" command="quorate schedule set nightly '0 2 * * *' --type report">
+      A schedule submits a task at each date of a cron pattern.
+    </Empty>
+  );
   return (
     <>
       <Heading title="Schedules" />
+      <Filters names={['search']} />
       <section class="card">
-        <Loaded read={read}>
-          {(page) =>
-            page.items.length === 0 ? (
-              <Empty title="No schedules" command="quorate schedule set nightly '0 2 * * *' --type report">
-                A schedule submits a task at each date of a cron pattern.
-              </Empty>
-            ) : (
-              <>
-                <Table
-                  heads={['Schedule', 'State', 'Dates', 'Next', 'Last task', 'Action']}
-                  items={page.items}
-                  keyOf={({ name }) => name}
-                  cells={cellsOf}
-                />
-                <Pager page={page} />
-              </>
-            )
-          }
-        </Loaded>
+        <List of="schedules" paged={paged} empty={empty}>
+          {(items) => (
+            <Table
+              heads={['Schedule', 'State', 'Dates', 'Next', 'Last task', 'Action']}
+              items={items}
+              keyOf={({ name }) => name}
+              cells={cellsOf}
+            />
+          )}
+        </List>
       </section>
     </>
   );

@@ -1,11 +1,12 @@
 import { drawOwnSplit } from '../../sim/picture/split.ts';
 import type { Page, Split } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
-import { useRead, useReading } from '../data/reading.ts';
-import { splits } from '../data/readings.ts';
+import { useRead } from '../data/reading.ts';
+import { splitOccasions } from '../data/readings.ts';
 import { get } from '../data/request.ts';
 import { nowMs, reach } from '../data/stream.ts';
 import { Card, Empty, Facts, Heading, Loaded, Pill, Table } from '../parts/basics.tsx';
+import { PagedTable } from '../parts/list.tsx';
 import { Legend, Picture } from '../parts/picture.tsx';
 import { counted, date, duration, number } from '../words.ts';
 
@@ -23,7 +24,7 @@ const sidesOf = ({ sides }: Split): string => sides.map((side) => side.join(', '
 const stateOf = ({ endMs }: Split): string => (endMs === null ? 'not_healed' : 'healed');
 
 export function Splits() {
-  const read = useReading(splits);
+  const read = useRead('', () => get<Page<Split>>('/v1/partition/history'), splitOccasions);
   return (
     <>
       <Heading
@@ -44,7 +45,9 @@ export function Splits() {
               <SplitCards split={newest} />
               {older.length > 0 && (
                 <Card title="Earlier">
-                  <Table
+                  <PagedTable
+                    of="splits"
+                    textsOf={(split) => [split.id, titleOf(split), sidesOf(split)]}
                     heads={['Split', 'Began', 'Lasted', 'Requeued']}
                     items={older}
                     keyOf={({ id }) => id}

@@ -6,6 +6,7 @@ import { journal, stepKey } from '../data/journal.ts';
 import { linkTo, linkToTasks } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
 import { get, taskPath } from '../data/request.ts';
+import { may } from '../data/rights.ts';
 import { hasEnded } from '../data/search.ts';
 import { GateActions, TaskActions } from '../parts/actions.tsx';
 import { Dispute } from '../parts/answers.tsx';
@@ -15,6 +16,7 @@ import { Fault } from '../parts/causes.tsx';
 import { ChangeView, RevisionNote, useChange } from '../parts/change.tsx';
 import { Family } from '../parts/family.tsx';
 import { TaskFlow } from '../parts/flow.tsx';
+import { Questions } from '../parts/questions.tsx';
 import { Race, useRunners } from '../parts/race.tsx';
 import { clock, cost, counted, date, duration, sentence, spaced } from '../words.ts';
 
@@ -23,7 +25,8 @@ export function TaskPage({ id }: { readonly id: string }) {
   const task = read.data;
   const lead = task && (
     <>
-      <Pill state={task.state} /> {task.archived && <Pill state="archived" />} {task.title !== undefined && <code>{id}</code>}
+      <Pill state={task.state} /> {task.archived && <Pill state="archived" />} {task.dismissed && <Pill state="dismissed" />}{' '}
+      {task.title !== undefined && <code>{id}</code>}
     </>
   );
   return (
@@ -31,6 +34,11 @@ export function TaskPage({ id }: { readonly id: string }) {
       <Heading title={task?.title ?? id} lead={lead} back="Tasks">
         {task !== undefined && <TaskActions task={task} />}
       </Heading>
+      {task?.retriedAs !== undefined && (
+        <p class="remark">
+          It was retried as <a href={linkTo('tasks', task.retriedAs)}>{task.retriedAs}</a>.
+        </p>
+      )}
       {task !== undefined && <RevisionNote task={task} />}
       <Loaded read={read}>
         {(found) => (mayHaveChange(found) ? <Ended key={`${id} ${found.endedAt}`} task={found} /> : <Whole task={found} />)}
@@ -76,6 +84,7 @@ function Whole({ task }: { readonly task: Task }) {
       <GapNote gaps={past?.gaps} />
       {refusal !== undefined && <p class="remark">Its earlier attempts and its files can't be read: {refusal.message}</p>}
       {past?.isCut && <p class="remark">Only its newest attempts are shown.</p>}
+      <Questions task={task} />
       {task.answers === undefined ? <Why task={task} /> : <Dispute task={task} />}
       <Race task={task} runners={runners} />
       <TaskFlow id={id} />
@@ -111,18 +120,19 @@ function Whole({ task }: { readonly task: Task }) {
 const readPast = (id: string): Promise<TaskHistory> => get(`/v1/history/tasks/${encodeURIComponent(id)}`);
 
 function Why({ task }: { readonly task: Task }) {
-  const { waitsFor, behind, approval, requires } = task;
+  const { waitsFor, behind, approval } = task;
   if (waitsFor === undefined) return null;
-  const isForPerson = (gate: string): boolean =>
-    gate === 'approval' ? approval === 'person' : gate === 'agent' && waitsFor.length === 1 && requires.includes('person');
+  // The card of a question says all, and has the field for the answer.
+  const reasons = may('work', 'approve') ? waitsFor.filter(({ next }) => next?.startsWith('quorate answer ') !== true) : waitsFor;
+  if (reasons.length === 0 && waitsFor.length > 0) return null;
   return (
     <Card title="Why isn't it taken?">
-      {waitsFor.map(({ gate, detail, next, or }) => (
+      {reasons.map(({ gate, detail, next, or }) => (
         <div class="reason" key={gate}>
           <p>{sentence(detail)}</p>
           {next !== undefined && <Command text={next} />}
           {or !== undefined && <Command text={or} />}
-          {(gate === 'after' || isForPerson(gate)) && <GateActions task={task} gate={gate} />}
+          {(gate === 'after' || (gate === 'approval' && approval === 'person')) && <GateActions task={task} gate={gate} />}
         </div>
       ))}
       {waitsFor.length === 0 && (

@@ -1,5 +1,5 @@
 import type { Task } from '../data/answers.ts';
-import { linkTo, linkWith, place } from '../data/place.ts';
+import { filtersIn, linkTo, linkWith, place } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { countIn, heldStates, queues, tasksIn, waiting } from '../data/readings.ts';
 import type { Filter } from '../data/search.ts';
@@ -8,9 +8,9 @@ import { Filters, StateChips } from '../parts/filters.tsx';
 import { TaskTable } from '../parts/task-table.tsx';
 import { mainCost, number } from '../words.ts';
 
-const fieldNames = ['search', 'label', 'type', 'agent', 'queue', 'correlation', 'last', 'since', 'until'];
+const fieldNames = ['search', 'label', 'type', 'agent', 'queue', 'batch', 'prefix', 'correlation', 'last', 'since', 'until'];
 /** Filters that links set. They get a field only then. */
-const linkedNames = ['batch', 'prefix', 'cause'];
+const linkedNames = ['cause'];
 const filterNames = [...fieldNames, ...linkedNames, 'state'];
 /** The board shows the present, and takes only these. */
 const boardNames = ['queue', 'type', 'agent', 'correlation'];
@@ -31,7 +31,6 @@ const columnSize = 6;
 
 export function Tasks() {
   const { query } = place.value;
-  const filterBy = (names: readonly string[]): Filter => Object.fromEntries(names.map((name) => [name, query[name]]));
   const isTable = query['view'] === 'table' || tableNames.some((name) => query[name] !== undefined);
   return (
     <>
@@ -46,9 +45,9 @@ export function Tasks() {
         </nav>
       </Heading>
       <Filters names={[...fieldNames, ...linkedNames.filter((name) => query[name] !== undefined)]} />
-      {isTable ? <StateChips states={states} view="table" /> : <Board filter={filterBy(boardNames)} />}
+      {isTable ? <StateChips states={states} view="table" /> : <Board filter={filtersIn(boardNames)} />}
       <Card title="Present and past" aside="the newest first">
-        <TaskTable filter={filterBy(filterNames)} />
+        <TaskTable filter={filtersIn(filterNames)} />
       </Card>
     </>
   );

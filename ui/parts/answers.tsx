@@ -2,7 +2,8 @@ import { authorText, sideBySide } from '../../src/contract/agreement.ts';
 import { renderTemplate } from '../../src/contract/template.ts';
 import type { Task } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
-import { change, isReadOnly, taskPath } from '../data/request.ts';
+import { change, taskPath } from '../data/request.ts';
+import { may } from '../data/rights.ts';
 import { sentence } from '../words.ts';
 import { Action } from './actions.tsx';
 import { Card, Text } from './basics.tsx';
@@ -45,7 +46,7 @@ function Answers({ task: { id, answers = [], agreeOn } }: { readonly task: Task 
               ))}
             </tr>
           ))}
-          {!isReadOnly && (
+          {may('approve') && (
             <tr>
               <td />
               {answers.map(({ runner, capability, error }) => (
@@ -53,6 +54,7 @@ function Answers({ task: { id, answers = [], agreeOn } }: { readonly task: Task 
                   {error === undefined && (
                     <Action
                       label={`Pick ${capability}`}
+                      needs={['approve']}
                       run={() => change('POST', `${taskPath(id)}/pick`, { runner })}
                       done={`${id} has the answer of ${capability}.`}
                     />

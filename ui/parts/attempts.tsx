@@ -5,8 +5,9 @@ import { linkWith, place } from '../data/place.ts';
 import { getFile } from '../data/request.ts';
 import { cost, date, fileSize, spaced } from '../words.ts';
 import { Action } from './actions.tsx';
-import { AgentLink, Card, Facts, Pill, Table, toneOf } from './basics.tsx';
+import { AgentLink, Card, Facts, Pill, toneOf } from './basics.tsx';
 import { Fault } from './causes.tsx';
+import { PagedTable } from './list.tsx';
 import { StepDetails, stepLanes, useLogbook, waitLanes } from './steps.tsx';
 import { AttemptOutput } from './terminal.tsx';
 import { type Bar, type Lane, Timeline } from './timeline.tsx';
@@ -109,13 +110,15 @@ export function Files({
   const save = async (name: string, fence: number): Promise<void> => download(name, await getFile(task.id, name, fence));
   return files.size === 0 ? null : (
     <Card title="Files">
-      <Table
+      <PagedTable
+        of="files"
+        textsOf={({ name }) => [name]}
         heads={['File', 'Attempt', 'SHA-256', 'Size']}
         items={[...files.values()]}
         keyOf={keyOf}
         cells={({ name, fence, bytes, sha256 }) => [
           <div class="file">
-            <Action label={name} run={() => save(name, fence)} done={`${name} is downloaded.`} />
+            <Action label={name} needs={[]} run={() => save(name, fence)} done={`${name} is downloaded.`} />
           </div>,
           attempts.find((each) => each.fence === fence)?.attempt,
           <code title={sha256}>{sha256.slice(0, 12)}…</code>,

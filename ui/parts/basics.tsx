@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { promptLineOf } from '../../src/core/prompt-line.ts';
 import type { Gaps, Task } from '../data/answers.ts';
-import { linkTo, linkWith, place } from '../data/place.ts';
+import { linkTo } from '../data/place.ts';
 import type { Read } from '../data/reading.ts';
 import { connection, nowMs } from '../data/stream.ts';
 import { ago, date, elapsed, shortId, spaced } from '../words.ts';
@@ -78,7 +78,7 @@ export const Card = ({ title, aside, children }: Parent & { readonly title: stri
   <section class="card">
     <header>
       <h2>{title}</h2>
-      {aside !== undefined && <span class="quiet">{aside}</span>}
+      {aside !== undefined && <div class="quiet">{aside}</div>}
     </header>
     {children}
   </section>
@@ -174,16 +174,6 @@ export function Table<T>(props: {
         ))}
       </tbody>
     </table>
-  );
-}
-
-export function Pager({ page: { cursor } }: { readonly page: { readonly cursor?: string | undefined } }) {
-  const isFirst = place.value.query['cursor'] === undefined;
-  return isFirst && cursor === undefined ? null : (
-    <p class="pager">
-      {!isFirst && <a href={linkWith({})}>← First page</a>}
-      {cursor !== undefined && <a href={linkWith({ cursor })}>Next page →</a>}
-    </p>
   );
 }
 

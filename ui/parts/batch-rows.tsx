@@ -1,24 +1,28 @@
-import { signal } from '@preact/signals';
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { agreedText } from '../../src/contract/agreement.ts';
 import { promptLineOf } from '../../src/core/prompt-line.ts';
 import { answerFieldsIn, cellText, resultColumns } from '../../src/table/result-columns.ts';
-import type { Batch, Rows, Task } from '../data/answers.ts';
+import type { Batch, Page, Rows, Task } from '../data/answers.ts';
+import { batchPath } from '../data/changes.ts';
+import { usePaged } from '../data/paging.ts';
 import { linkTo, linkWith, place } from '../data/place.ts';
-import { type Read, useRead } from '../data/reading.ts';
+import { useRead } from '../data/reading.ts';
 import { get, taskPath } from '../data/request.ts';
-import { downloadRows, findRows } from '../data/rows.ts';
-import { counted, duration, mainCost, number, sentence } from '../words.ts';
+import { downloadRows } from '../data/rows.ts';
+import { counted, cut, duration, mainCost, number, sentence } from '../words.ts';
 import { Action } from './actions.tsx';
 import { Dispute } from './answers.tsx';
-import { Card, Empty, GapNote, Loaded, Pager, Pill } from './basics.tsx';
+import { Card, Pill } from './basics.tsx';
 import { ChangeSize, CheckPill, promptIn } from './change.tsx';
 import { Filters, StateChips } from './filters.tsx';
+import { List } from './list.tsx';
 import { VerdictPill } from './review.tsx';
 import { SelectionTable } from './selection.tsx';
 
 type Row = Rows['items'][number];
 
+/** A node's page of rows ends with each 256th at the latest, so this size divides that. */
+const pageSize = 64;
 /** The columns of the input that stand before the answers. The others follow them, so that the answers are in sight. */
 const leadingColumns = 2;
 /** Limits of the table: the columns of the input or of the answers, and the characters of a cell. */
@@ -27,8 +31,17 @@ const [maxColumns, maxCellLength] = [50, 200];
 /** The rows of a batch, with their search and their downloads. */
 export function BatchRows({ batch }: { readonly batch: Batch }) {
   const { id, disputed, submitted } = batch;
-  const { state, find } = place.value.query;
-  const { read, searched } = useRows(id);
+  const { state, find, cursor } = place.value.query;
+  const read = usePaged<Row>({
+    path: `${batchPath(id)}/rows`,
+    filter: { state, search: find },
+    extras: { changes: 'true' },
+    size: pageSize,
+    on: ['task', 'vote'],
+    gapMs: 1000,
+    againMs: (page) => (hasChanges(page) ? 10_000 : undefined),
+  });
+  const searched = read.isSearching === true ? read.data?.cursor : undefined;
   const [notes, setNotes] = useState<readonly string[]>([]);
   const save = (format: 'csv' | 'xlsx') => async () => setNotes(await downloadRows(batch, format));
   return (
@@ -45,8 +58,8 @@ export function BatchRows({ batch }: { readonly batch: Batch }) {
         <div class="row-tools">
           <Filters names={['find']} />
           <div class="actions">
-            <Action label="Download workbook" run={save('xlsx')} done={`${id}.xlsx is saved.`} />
-            <Action label="Download CSV" run={save('csv')} done={`${id}.csv is saved.`} />
+            <Action label="Download workbook" needs={[]} run={save('xlsx')} done={`${id}.xlsx is saved.`} />
+            <Action label="Download CSV" needs={[]} run={save('csv')} done={`${id}.csv is saved.`} />
           </div>
         </div>
         {notes.map((note) => (
@@ -55,41 +68,12 @@ export function BatchRows({ batch }: { readonly batch: Batch }) {
         <StateChips
           states={[...(disputed === undefined ? ['pending', 'running'] : ['disputed']), 'succeeded', 'dead', 'cancelled', 'expired']}
         />
-        <Loaded read={read}>
-          {(page) => (
-            <>
-              <GapNote gaps={page.gaps} />
-              {page.items.length > 0 ? (
-                <RowTable key={location.hash} batch={batch} page={page} />
-              ) : (
-                <Empty title={searched ? 'Searching…' : (state ?? find) === undefined ? 'No rows' : 'No such rows'} />
-              )}
-              {searched === undefined && <Pager page={page} />}
-            </>
-          )}
-        </Loaded>
+        <List of="rows" paged={read}>
+          {(items) => <RowTable key={location.hash} batch={batch} page={{ items }} hasMore={(read.data?.cursor ?? cursor) !== undefined} />}
+        </List>
       </Card>
     </>
   );
-}
-
-/** The rows that the address asks for. A first search shows its finds at once, with the last `searched` row. */
-function useRows(id: string): { readonly read: Read<Rows>; readonly searched?: string | undefined } {
-  const { cursor = '0', state, find } = place.value.query;
-  const key = JSON.stringify([id, cursor, state, find]);
-  const search = useMemo(() => ({ partial: signal<Rows | undefined>(undefined), left: new AbortController() }), [key]);
-  useEffect(() => () => search.left.abort(), [search]);
-  const goesOn = (found: Rows): boolean => {
-    search.partial.value = found;
-    return !search.left.signal.aborted;
-  };
-  const read = useRead(key, () => findRows(id, { state, search: find }, cursor, goesOn), {
-    on: ['task', 'vote'],
-    gapMs: 1000,
-    againMs: (page) => (hasChanges(page) ? 10_000 : undefined),
-  });
-  if ((read.data ?? read.error) !== undefined) return { read };
-  return { read: { data: search.partial.value }, searched: search.partial.value?.cursor };
 }
 
 /** Says why the first waiting row doesn't start, for example because no worker is up. */
@@ -114,13 +98,18 @@ function NextDispute({ rows }: { readonly rows: readonly Row[] }) {
   return data === undefined ? null : <Dispute key={id} task={data} />;
 }
 
-const RowTable = ({ batch, page }: { readonly batch: Batch; readonly page: Rows }) => (
+const RowTable = ({ batch, page, hasMore }: { readonly batch: Batch; readonly page: Page<Row>; readonly hasMore: boolean }) => (
   <div class={hasChanges(page) ? 'stack' : 'sheet'} tabIndex={0} role="group" aria-label="The table of rows">
-    <SelectionTable items={page.items} keyOf={({ row }) => `${row}`} {...(hasChanges(page) ? changeColumns : answerColumns(batch, page))} />
+    <SelectionTable
+      items={page.items}
+      hasMore={hasMore}
+      keyOf={({ row }) => `${row}`}
+      {...(hasChanges(page) ? changeColumns : answerColumns(batch, page))}
+    />
   </div>
 );
 
-function answerColumns(batch: Batch, { items }: Rows) {
+function answerColumns(batch: Batch, { items }: Page<Row>) {
   const all = resultColumns(batch, answerFieldsIn(batch, items));
   const ofKind = (kind: string) =>
     all
@@ -148,12 +137,10 @@ function answerColumns(batch: Batch, { items }: Rows) {
 
 function Cell({ value, isError }: { readonly value: unknown; readonly isError?: boolean }) {
   const text = cellText(value);
-  return text === '' ? null : (
-    <span class={isError ? 'value fault' : 'value'}>{text.length > maxCellLength ? `${text.slice(0, maxCellLength)}…` : text}</span>
-  );
+  return text === '' ? null : <span class={isError ? 'value fault' : 'value'}>{cut(text, maxCellLength)}</span>;
 }
 
-const hasChanges = ({ items }: Rows): boolean => items.some((row) => row.change !== undefined);
+const hasChanges = ({ items }: Page<Row>): boolean => items.some((row) => row.change !== undefined);
 
 const changeColumns = {
   heads: ['Change', 'State', 'Size', 'Check', 'Cost', 'Verdict'],

@@ -3,11 +3,11 @@ import type { changeFiles } from '../../src/contract/change.ts';
 import type { ChangeAnswer, ChangeSummary } from '../../src/contract/reviews.ts';
 import { checkOutcomeOf } from '../../src/core/check-outcome.ts';
 import type { Task, TaskHistory } from '../data/answers.ts';
-import { download } from '../data/download.ts';
 import { linkTo } from '../data/place.ts';
 import { type Read, useRead } from '../data/reading.ts';
 import { get, getFile, taskPath } from '../data/request.ts';
 import { cost, counted, quoted } from '../words.ts';
+import { Download } from './actions.tsx';
 import { AgentLink, Card, Command, Empty, Facts, GapNote, Loaded, Pill } from './basics.tsx';
 import { Fault } from './causes.tsx';
 import { Diff, LineCounts } from './diff.tsx';
@@ -144,11 +144,7 @@ function Resolution({ change }: OfChange) {
 function Patch({ change }: OfChange) {
   const read = useFile(change, 'change.patch');
   const { data } = read;
-  const saving = data && (
-    <button type="button" class="bare" onClick={() => download(`${change.task}.patch`, data.blob)}>
-      Download the patch
-    </button>
-  );
+  const saving = data && <Download label="Download the patch" name={`${change.task}.patch`} content={data.blob} />;
   return (
     <Card title="Diff" aside={saving}>
       <Loaded read={read}>{({ text }) => (text === '' ? <Empty title="No file has changed" /> : <Diff patch={text} />)}</Loaded>

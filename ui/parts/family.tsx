@@ -4,12 +4,12 @@ import type { TaskUpdate } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { refusalOf, send, taskPath } from '../data/request.ts';
 import { isVisible } from '../data/stream.ts';
-import { AgentLink, Card, Pill, Table } from './basics.tsx';
+import { AgentLink, Card, Pill } from './basics.tsx';
+import { PagedTable } from './list.tsx';
 import { Terminal } from './terminal.tsx';
 
 /** Characters of output that the page holds. */
 const maxLength = 8 * 1024 * 1024;
-const maxRows = 200;
 const retryMs = 1000;
 
 type Member = Pick<TaskUpdate, 'task' | 'type' | 'parent' | 'name'> & {
@@ -95,10 +95,12 @@ export function Family({ id }: { readonly id: string }) {
   }, [news, isShown]);
   const rows = rowsOf(news.members.values(), id);
   return rows.length === 0 ? null : (
-    <Card title="Children" aside={rows.length > maxRows ? `the first ${maxRows} of ${rows.length}` : undefined}>
-      <Table
+    <Card title="Children">
+      <PagedTable
+        of="children"
+        textsOf={({ task, name, type, state, agent }) => [task, name, type, state, agent]}
         heads={['Call', 'Type', 'State', 'Agent', 'Progress']}
-        items={rows.slice(0, maxRows)}
+        items={rows}
         keyOf={({ task }) => task}
         cells={({ task, type, name, depth, state = 'pending', agent, progress }) => [
           <a href={linkTo('tasks', task)} style={{ marginLeft: `${1.25 * depth}em` }}>

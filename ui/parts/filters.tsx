@@ -4,7 +4,21 @@ import { linkWith, place } from '../data/place.ts';
 import { spaced } from '../words.ts';
 import { textIn } from './basics.tsx';
 
-const hints: Readonly<Record<string, string>> = { search: 'part of an id or a title', find: 'part of any cell', label: 'name=value' };
+const hints: Readonly<Record<string, string>> = {
+  search: 'part of a name',
+  find: 'part of any cell',
+  label: 'name=value',
+  where: 'name=value',
+  all: 'capabilities',
+  any: 'capabilities',
+  none: 'capabilities',
+};
+
+/** The filters that offer a choice: the words of each value. */
+const choices: Readonly<Record<string, readonly (readonly [string, string])[]>> = {
+  last: [...periods].map(([value, { words }]) => [value, `last ${words}`]),
+  status: ['available', 'busy', 'draining', 'suspect', 'down'].map((status) => [status, status]),
+};
 
 /** The address has these in UTC, so that a link means the same everywhere. Their fields show local time. */
 const isDate = (name: string): boolean => name === 'since' || name === 'until';
@@ -25,7 +39,9 @@ export function Filters({ names }: { readonly names: readonly string[] }) {
   }, [query]);
   const apply = (form: HTMLFormElement): void => {
     const data = new FormData(form);
-    const changed = names.map((name) => [name, textIn(data, name)] as const).filter(([name, text]) => text !== shownOf(name));
+    const changed = names
+      .map((name) => [name, name === 'prefix' ? textIn(data, name) : textIn(data, name).trim()] as const)
+      .filter(([name, text]) => text !== shownOf(name));
     location.hash = linkWith(
       Object.fromEntries(changed.map(([name, text]) => [name, isDate(name) && text !== '' ? new Date(text).toJSON() : text])),
     );
@@ -55,13 +71,14 @@ export function Filters({ names }: { readonly names: readonly string[] }) {
 
 function Field({ name }: { readonly name: string }) {
   if (isDate(name)) return <input name={name} type="datetime-local" max="9999-12-31T23:59" />;
-  if (name !== 'last')
+  const options = choices[name];
+  if (options === undefined)
     return <input name={name} placeholder={hints[name] ?? 'any'} autocomplete="off" autocapitalize="off" spellcheck={false} />;
   return (
     <select name={name} onChange={({ currentTarget }) => currentTarget.form?.requestSubmit()}>
       <option value="">any</option>
-      {[...periods].map(([value, { words }]) => (
-        <option value={value}>last {words}</option>
+      {options.map(([value, words]) => (
+        <option value={value}>{words}</option>
       ))}
     </select>
   );

@@ -3,18 +3,21 @@ import { hasEndedUnconfirmed } from '../../src/contract/landing-end.ts';
 import type { LandingItem } from '../../src/contract/landing.ts';
 import type { OpenChange } from '../../src/contract/reviews.ts';
 import type { Task } from '../data/answers.ts';
+import { canRetry } from '../data/changes.ts';
 import { linkTo, linkWith } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
 import { change, get, Refusal, send, taskPath } from '../data/request.ts';
+import { may } from '../data/rights.ts';
 import { counted, quoted, sentence } from '../words.ts';
-import { Action, Actions } from './actions.tsx';
-import { Card, Command, Loaded, Pill, Table } from './basics.tsx';
+import { Action, Actions, TaskActions } from './actions.tsx';
+import { Card, Command, Loaded, Pill } from './basics.tsx';
+import { PagedTable } from './list.tsx';
 import { nameKey } from './review.tsx';
 
 /** In `localStorage`. */
 const targetKey = 'quorate.target';
 
-/** Lands exactly the approved ones among the changes that the page shows. */
+/** Lands exactly the approved ones among these changes. */
 export function LandApproved({ changes }: { readonly changes: readonly OpenChange[] }) {
   const [target, setTarget] = useState(localStorage.getItem(targetKey) ?? 'main');
   const tasks = changes.filter(({ stage }) => stage === 'approved').map(({ id }) => id);
@@ -27,12 +30,19 @@ export function LandApproved({ changes }: { readonly changes: readonly OpenChang
     location.hash = linkWith({ landing: id });
   };
   const question = tasks.length > 0 && { asks: `Land ${counted(tasks.length, 'change')} onto ${onto}?` };
-  return (
+  return !may('approve') ? null : (
     <Actions>
       <label>
         Target <input size={12} value={target} onInput={({ currentTarget }) => setTarget(currentTarget.value)} />
       </label>
-      <Action label="Land approved" run={land} done="The landing is submitted." isMain={tasks.length > 0} {...question} />
+      <Action
+        label="Land approved"
+        needs={['approve']}
+        run={land}
+        done="The landing is submitted."
+        look={tasks.length > 0 ? 'main' : undefined}
+        {...question}
+      />
     </Actions>
   );
 }
@@ -61,7 +71,10 @@ export function LandingProgress({ id }: { readonly id: string }) {
                 <Pill state={task.state} /> {items.filter(({ state }) => state === 'merged').length} of {items.length}{' '}
                 {isUnconfirmed ? 'were merged earlier into' : 'landed on'} {ownBranch ?? onto}. {obstacle && sentence(obstacle)}
               </p>
-              <Table
+              {canRetry(task.state) && <TaskActions task={task} />}
+              <PagedTable
+                of="changes"
+                textsOf={(item) => [item.task, item.state]}
                 heads={['Change', 'State', 'Detail']}
                 items={items}
                 keyOf={(item) => item.id}

@@ -1,9 +1,8 @@
-import type { Page } from '../data/answers.ts';
-import { useRead } from '../data/reading.ts';
-import { windowSize } from '../data/readings.ts';
-import { get } from '../data/request.ts';
+import { usePaged } from '../data/paging.ts';
+import type { Query } from '../data/request.ts';
 import { clock, number } from '../words.ts';
 import { Card, Table } from './basics.tsx';
+import { isBlank, List } from './list.tsx';
 
 interface Ticket {
   readonly owner?: string;
@@ -28,25 +27,27 @@ function stateOf({ ended, keptUntil = '' }: Ticket, place: number, slots: number
 }
 
 /** The holders and waiters of all locks. Nothing is shown while no lock is held. */
-export function Locks({ prefix }: { readonly prefix: string }) {
-  const { data } = useRead(prefix, () => get<Page<Lock>>('/v1/locks', { prefix, limit: windowSize }), { on: ['lock'], gapMs: 1000 });
-  const all = (data?.items ?? []).flatMap((lock) => [...lock.holders, ...lock.waiters].map((ticket, place) => ({ lock, ticket, place })));
-  const isCut = data?.cursor !== undefined || all.length > windowSize;
-  return all.length === 0 ? null : (
-    <Card title="Locks" aside={isCut ? `the first ${Math.min(all.length, windowSize)}` : undefined}>
-      <Table
-        heads={['Lock', 'State', 'Owner', 'Value', 'Since', 'Fence']}
-        items={all.slice(0, windowSize)}
-        keyOf={({ lock, place }) => `${place} ${lock.name}`}
-        cells={({ lock: { name, slots }, ticket, ticket: { owner, value, since, fence }, place }) => [
-          <code class="value">{name}</code>,
-          stateOf(ticket, place, slots),
-          owner && <span class="value">{owner}</span>,
-          value && <code class="value">{value}</code>,
-          clock(Date.parse(since)),
-          fence,
-        ]}
-      />
+export function Locks({ filter }: { readonly filter: Query }) {
+  const paged = usePaged<Lock>({ path: '/v1/locks', filter, size: 50, name: 'locks', on: ['lock'], gapMs: 1000 });
+  return isBlank(paged) ? null : (
+    <Card title="Locks">
+      <List of="locks" paged={paged}>
+        {(locks) => (
+          <Table
+            heads={['Lock', 'State', 'Owner', 'Value', 'Since', 'Fence']}
+            items={locks.flatMap((lock) => [...lock.holders, ...lock.waiters].map((ticket, place) => ({ lock, ticket, place })))}
+            keyOf={({ lock, place }) => `${place} ${lock.name}`}
+            cells={({ lock: { name, slots }, ticket, ticket: { owner, value, since, fence }, place }) => [
+              <code class="value">{name}</code>,
+              stateOf(ticket, place, slots),
+              owner && <span class="value">{owner}</span>,
+              value && <code class="value">{value}</code>,
+              clock(Date.parse(since)),
+              fence,
+            ]}
+          />
+        )}
+      </List>
     </Card>
   );
 }

@@ -3,9 +3,10 @@ import type { Task, Vote, Waiting } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { lacksBallot, votes, waiting } from '../data/readings.ts';
-import { get, isReadOnly, taskPath, withQuery } from '../data/request.ts';
-import { number, sentence } from '../words.ts';
-import { GateActions } from './actions.tsx';
+import { get, taskPath, withQuery } from '../data/request.ts';
+import { may } from '../data/rights.ts';
+import { cut, number, sentence } from '../words.ts';
+import { GateActions, gateRights } from './actions.tsx';
 import { Command, shownTitle } from './basics.tsx';
 
 const labels = {
@@ -92,7 +93,7 @@ export function WaitingNeed({ item }: { readonly item: Waiting }) {
 }
 
 /** The payload of the MCP tool `ask_vote` in words. Undefined for any other, so that no field is hidden. */
-function questionIn(payload: unknown, title: string | undefined): string | undefined {
+export function questionIn(payload: unknown, title: string | undefined): string | undefined {
   if (typeof payload !== 'object' || payload === null) return undefined;
   const { subject, details = '', options, from = '', ...others }: Record<string, unknown> = { ...payload };
   if (subject !== title || typeof details !== 'string' || typeof from !== 'string' || Object.keys(others).length > 0) return undefined;
@@ -111,7 +112,7 @@ function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: 
   const isCut = text.length > maxShown;
   const about = (
     <>
-      {!isAsked || text === '' ? sentence(detail) : <bdi>{isCut ? `${text.slice(0, maxShown)}…` : text}</bdi>}
+      {!isAsked || text === '' ? sentence(detail) : <bdi class={gate === 'agent' ? 'prose' : undefined}>{cut(text, maxShown)}</bdi>}
       {task !== undefined && isAsked && <Proof isVote={isVote} />}
     </>
   );
@@ -126,7 +127,9 @@ function TaskNeed({ item: { gate, title, detail, next }, id }: { readonly item: 
     );
   return (
     <Need label={labels[gate]} title={shownTitle(title) ?? id} href={linkTo('tasks', id)} about={about}>
-      {isVote || isReadOnly || gate === 'task-budget' ? next !== undefined && <Command text={next} /> : task !== undefined && actions}
+      {isVote || !may(...(gateRights[gate] ?? [])) || gate === 'task-budget'
+        ? next !== undefined && <Command text={next} />
+        : task !== undefined && actions}
     </Need>
   );
 }

@@ -1,7 +1,21 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { renderTemplate } from '../../src/contract/template.ts';
-import { type Draft, draft, orderOf, readFile, type ReadTable, sentRows, submitDraft, takeFile, type Terms, terms } from '../data/draft.ts';
+import type { Batch } from '../data/answers.ts';
+import {
+  type Draft,
+  draft,
+  dropDraft,
+  orderOf,
+  readFile,
+  type ReadTable,
+  sentRows,
+  submitDraft,
+  takeFile,
+  type Terms,
+  terms,
+} from '../data/draft.ts';
 import { linkTo } from '../data/place.ts';
+import { may } from '../data/rights.ts';
 import { counted, number, sentence } from '../words.ts';
 import { Action } from './actions.tsx';
 import { Card, Text } from './basics.tsx';
@@ -30,7 +44,7 @@ const encodings = {
 
 /** Takes a file that is dropped anywhere on the dashboard, which the browser would otherwise open in its place. */
 export function onFileDrag(event: DragEvent): void {
-  if (event.dataTransfer?.types.includes('Files') !== true) return;
+  if (event.dataTransfer?.types.includes('Files') !== true || !may('submit')) return;
   event.preventDefault();
   const [file] = event.dataTransfer.files;
   if (event.type !== 'drop' || file === undefined) return;
@@ -49,7 +63,7 @@ export function NewBatch() {
     );
   const { file, phase } = draft.value;
   const discard = (
-    <button type="button" class="bare" onClick={() => (draft.value = undefined)}>
+    <button type="button" class="bare" onClick={dropDraft}>
       {sentRows.value === undefined ? 'Discard' : 'Stop submitting'}
     </button>
   );
@@ -223,7 +237,7 @@ function Start({ table: { list, firstRows } }: { readonly table: ReadTable }) {
   const start = (rows: typeof list) => async (): Promise<number> => {
     const created = await submitDraft(id, rows);
     // After a trial, the form stays for the other rows.
-    if (rows === list) draft.value = undefined;
+    if (rows === list) dropDraft();
     location.hash = linkTo('batches', id);
     return created;
   };
@@ -232,10 +246,11 @@ function Start({ table: { list, firstRows } }: { readonly table: ReadTable }) {
     <>
       {/* A change of the form removes the refusal of its earlier content. */}
       <div class="actions" key={JSON.stringify(terms.value)}>
-        <Action label={`Start ${counted(list.total, 'row')}`} run={start(list)} done={done} isMain />
+        <Action label={`Start ${counted(list.total, 'row')}`} needs={['submit']} run={start(list)} done={done} look="main" />
         {list.total > triedRows && (
           <Action
             label={`Try ${triedRows} rows`}
+            needs={['submit']}
             run={start({ ...list, total: triedRows, trialOf: list.total, payloads: firstRows.slice(0, triedRows) })}
             done={done}
           />
@@ -247,9 +262,15 @@ function Start({ table: { list, firstRows } }: { readonly table: ReadTable }) {
 }
 
 /** Leads from a batch that was only tried back to its form. */
-export const TrialNote = ({ id }: { readonly id: string }) =>
-  draft.value === undefined || terms.value.id.trim() !== id ? null : (
-    <p class="remark">
-      The form for {draft.value.file.name} is still open. <a href={linkTo('batches')}>Start the other rows, or change the prompt</a>
-    </p>
+export function TrialNote({ batch: { id, trialOf } }: { readonly batch: Batch }) {
+  if (!may('submit')) return null;
+  if (draft.value !== undefined && terms.value.id.trim() === id)
+    return (
+      <p class="remark">
+        The form for {draft.value.file.name} is still open. <a href={linkTo('batches')}>Start the other rows, or change the prompt</a>
+      </p>
+    );
+  return trialOf === undefined ? null : (
+    <p class="quiet">To start the other rows, submit its file again with the same name, prompt and fields.</p>
   );
+}

@@ -6,7 +6,8 @@ import type { Vote } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { lacksBallot, status } from '../data/readings.ts';
-import { change as send, get, isReadOnly, Refusal, taskPath, withQuery } from '../data/request.ts';
+import { change as send, get, Refusal, taskPath, withQuery } from '../data/request.ts';
+import { may } from '../data/rights.ts';
 import { spaced } from '../words.ts';
 import { Action, Actions, BallotActions } from './actions.tsx';
 import { Ago, Card, Loaded, Pill } from './basics.tsx';
@@ -53,7 +54,7 @@ export const Review = ({ change, onReviewed, hasSucceeded }: Reviewable) => (
         {[change.landing.state, change.landing.detail].filter(Boolean).join(' · ')}
       </p>
     )}
-    {!isReadOnly && change.landing?.state !== 'merged' && (
+    {may('approve') && change.landing?.state !== 'merged' && (
       <ReviewForm change={change} onReviewed={onReviewed} hasSucceeded={hasSucceeded} />
     )}
   </Card>
@@ -72,9 +73,12 @@ function ReviewForm({ change, onReviewed, hasSucceeded }: Reviewable) {
     setReason('');
     onReviewed?.();
   };
+  const revision = change.reviews.at(-1)?.revision;
+  const warning = revision && `This change has a revision, ${revision}. A verdict on this earlier version sets the revision aside.`;
   const label = vote === undefined ? 'Your reason, or what should change' : 'What should change';
   return (
     <div class="review">
+      {vote === undefined && warning && <p class="remark">{warning}</p>}
       <textarea
         aria-keyshortcuts={onReviewed && 'c'}
         aria-label={label}
@@ -85,11 +89,28 @@ function ReviewForm({ change, onReviewed, hasSucceeded }: Reviewable) {
       <input aria-label="Your name" placeholder="Your name" value={name} onInput={({ currentTarget }) => setName(currentTarget.value)} />
       <Actions>
         {vote === undefined && hasSucceeded && (
-          <Action label="Approve" shortcut={onReviewed && 'a'} run={give('approved')} done={`${task} is approved.`} isMain />
+          <Action
+            label="Approve"
+            needs={['approve']}
+            asks={warning && `${warning} Approve ${task} anyway?`}
+            shortcut={onReviewed && 'a'}
+            run={give('approved')}
+            done={`${task} is approved.`}
+            look="main"
+          />
         )}
-        {vote === undefined && <Action label="Reject" run={give('rejected')} done={`${task} is rejected.`} />}
+        {vote === undefined && (
+          <Action
+            label="Reject"
+            needs={['approve']}
+            asks={warning && `${warning} Reject ${task} anyway?`}
+            run={give('rejected')}
+            done={`${task} is rejected.`}
+          />
+        )}
         <Action
           label="Ask for changes"
+          needs={['approve', 'submit']}
           shortcut={onReviewed && 'Control+Enter'}
           run={give('changes_requested')}
           done={`A revision of ${task} is submitted.`}

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
-import { canCancel, cancel, canRetry, changeEach, retryOrRerun } from '../data/changes.ts';
-import { isReadOnly } from '../data/request.ts';
+import { canCancel, cancel, canDismiss, canRetry, changeEach, dismiss, retry } from '../data/changes.ts';
+import { may } from '../data/rights.ts';
 import { counted, number } from '../words.ts';
 import { Action } from './actions.tsx';
 import { Table } from './basics.tsx';
@@ -9,19 +9,22 @@ import { Table } from './basics.tsx';
 interface Selectable {
   readonly id?: string | undefined;
   readonly state: string;
+  readonly row?: number | undefined;
 }
 
 interface SelectionProps<T> {
   readonly heads: readonly string[];
   readonly items: readonly T[];
+  /** The list has items besides these. */
+  readonly hasMore: boolean;
   readonly keyOf: (item: T) => string;
   readonly cells: (item: T) => readonly ComponentChildren[];
 }
 
-/** A table of tasks, of which some can be selected, to retry or cancel them together. */
-export function SelectionTable<T extends Selectable>({ items: newest, cells, ...table }: SelectionProps<T>) {
+/** A table of tasks, of which some can be selected, to retry, dismiss or cancel them together. */
+export function SelectionTable<T extends Selectable>({ items: newest, hasMore, cells, ...table }: SelectionProps<T>) {
   const selection = useSignal<{ readonly ids: ReadonlySet<string>; readonly among: readonly T[] }>({ ids: new Set(), among: [] });
-  if (isReadOnly) return <Table {...table} items={newest} cells={cells} />;
+  if (!may('submit')) return <Table {...table} items={newest} cells={cells} />;
   const { ids, among } = selection.value;
   // The rows keep their places while some are selected, because new tasks would push them out of sight.
   const byKey = new Map([...(ids.size === 0 ? [] : among), ...newest].map((item) => [table.keyOf(item), item]));
@@ -31,6 +34,7 @@ export function SelectionTable<T extends Selectable>({ items: newest, cells, ...
   ];
   const all = idsIf((state) => canRetry(state) || canCancel(state));
   const [failed, unfinished] = [idsIf(canRetry).filter((id) => ids.has(id)), idsIf(canCancel).filter((id) => ids.has(id))];
+  const dead = failed.filter((id) => items.some((item) => item.id === id && canDismiss({ state: item.state, row: item.row })));
   const select = (chosen: readonly string[]): void => void (selection.value = { ids: new Set(chosen), among: items });
   const unselect = (gone: readonly string[]): void => select([...selection.peek().ids].filter((id) => !gone.includes(id)));
   const withBox = (item: T): readonly ComponentChildren[] => {
@@ -64,10 +68,14 @@ export function SelectionTable<T extends Selectable>({ items: newest, cells, ...
             indeterminate={ids.size > 0 && ids.size < all.length}
             onChange={() => select(ids.size < all.length ? all : [])}
           />
-          Select all
+          {hasMore ? `Select all ${number(all.length)} that are shown` : 'Select all'}
         </label>
-        {ids.size > 0 && <b>{number(ids.size)} selected</b>}
-        <SelectionActions failed={failed} unfinished={unfinished} onChanged={unselect} />
+        {ids.size > 0 && (
+          <b>
+            {number(ids.size)} selected{hasMore && '; the list has more'}
+          </b>
+        )}
+        <SelectionActions failed={failed} dead={dead} unfinished={unfinished} onChanged={unselect} />
       </div>
       <Table {...table} items={items} cells={withBox} />
     </>
@@ -76,12 +84,13 @@ export function SelectionTable<T extends Selectable>({ items: newest, cells, ...
 
 interface ActionsProps {
   readonly failed: readonly string[];
+  readonly dead: readonly string[];
   readonly unfinished: readonly string[];
   /** Called at the end. Tasks that were refused stay selected. */
   readonly onChanged: (ids: readonly string[]) => void;
 }
 
-function SelectionActions({ failed, unfinished, onChanged }: ActionsProps) {
+function SelectionActions({ failed, dead, unfinished, onChanged }: ActionsProps) {
   const changeAll = (chosen: readonly string[], act: (id: string) => Promise<string>): Promise<string> => {
     const changed: string[] = [];
     const noting = async (id: string): Promise<string> => {
@@ -94,11 +103,27 @@ function SelectionActions({ failed, unfinished, onChanged }: ActionsProps) {
   return (
     <>
       {failed.length > 0 && (
-        <Action label={`Retry ${number(failed.length)}`} run={() => changeAll(failed, retryOrRerun)} done={String} isMain />
+        <Action
+          label={`Retry ${number(failed.length)}`}
+          needs={['submit']}
+          run={() => changeAll(failed, retry)}
+          done={String}
+          look="main"
+        />
+      )}
+      {dead.length > 0 && (
+        <Action
+          label={`Dismiss ${number(dead.length)}`}
+          needs={['submit']}
+          run={() => changeAll(dead, dismiss)}
+          asks={`Dismiss ${counted(dead.length, 'dead task')}?`}
+          done={String}
+        />
       )}
       {unfinished.length > 0 && (
         <Action
           label={`Cancel ${number(unfinished.length)}`}
+          needs={['submit']}
           run={() => changeAll(unfinished, cancel)}
           asks={`Cancel ${counted(unfinished.length, 'task')}?`}
           done={String}

@@ -7,7 +7,7 @@ import { linkTo } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
 import { get, taskPath } from '../data/request.ts';
 import { type Filter, type Found, searchTasks, timeOfTask } from '../data/search.ts';
-import { duration, mainCost } from '../words.ts';
+import { cut, duration, mainCost } from '../words.ts';
 import { AgentLink, Ago, Empty, firstTask, GapNote, Loaded, Pill, Since, TaskName } from './basics.tsx';
 import { SelectionTable } from './selection.tsx';
 
@@ -38,6 +38,7 @@ function Search({ filter }: { readonly filter: Filter }) {
             <SelectionTable
               heads={['Task', 'State', 'Agent', 'Queue', 'Attempts', 'Duration', 'Cost', 'Created or ended']}
               items={items}
+              hasMore={hasMore}
               keyOf={({ id, createdIndex }) => `${id} ${createdIndex}`}
               cells={cellsOf}
             />
@@ -74,7 +75,7 @@ const cellsOf = (task: Listed) => [
     ) : (
       <TaskName task={task} />
     )}
-    {task.state === 'dead' && task.error !== undefined && <p class="value fault">{withoutColours(task.error).slice(0, 200)}</p>}
+    {task.state === 'dead' && task.error !== undefined && <p class="value fault">{cut(withoutColours(task.error), 199)}</p>}
   </div>,
   <Pill state={task.state} />,
   <AgentLink id={task.agent} />,

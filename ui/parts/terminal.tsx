@@ -1,10 +1,10 @@
 import Anser from 'anser';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { Gaps, Output } from '../data/answers.ts';
-import { download } from '../data/download.ts';
 import { useRead } from '../data/reading.ts';
 import { get, taskPath } from '../data/request.ts';
 import { counted, fileSize } from '../words.ts';
+import { Download } from './actions.tsx';
 import { GapNote, Loaded } from './basics.tsx';
 
 /** Characters that are drawn at first. Megabytes of coloured text would take a browser seconds. */
@@ -92,7 +92,6 @@ export function Terminal({ text, name, isRunning }: { readonly text: string; rea
     Earlier: from > 0 && (() => read(windowBefore(text, from))),
     Later: !isLast && (() => read(from + shown.length)),
     'Follow the end': view.is === 'reading' && (() => setView({ is: 'following' })),
-    Download: () => download(name, text),
   };
   return (
     <div class="terminal">
@@ -106,6 +105,7 @@ export function Terminal({ text, name, isRunning }: { readonly text: string; rea
               </button>
             ),
         )}
+        <Download label="Download" name={name} content={text} />
       </div>
       <pre ref={screen} tabIndex={0} onScroll={({ currentTarget }) => onScroll(currentTarget)}>
         {spans}

@@ -2,7 +2,7 @@ import { estimatedTime, estimatedUsage, hasMeasuredTime, maxTimedRows, shareText
 import type { Agent, Batch, Rows, Task } from '../data/answers.ts';
 import { batchPath } from '../data/changes.ts';
 import { useRead } from '../data/reading.ts';
-import { get, refusalOf, taskPath } from '../data/request.ts';
+import { get, taskPath, unlessMissing } from '../data/request.ts';
 import { cost, duration, number } from '../words.ts';
 
 /** Says that a batch has only the first rows of its file, and what all rows would take. */
@@ -14,11 +14,6 @@ export function TrialEstimate({ batch }: { readonly batch: Batch }) {
       <b>This is a trial of {shareText(batch)}.</b> {data}
     </p>
   );
-}
-
-function unlessMissing(error: unknown): undefined {
-  if (refusalOf(error).status === 404) return undefined;
-  throw error;
 }
 
 /** Undefined until the trial's rows have run, and one of them has succeeded. */

@@ -81,10 +81,14 @@ function Choice() {
     >
       <select aria-label="Scenario" value={isKnown ? scenario : ''} onChange={({ currentTarget }) => go(currentTarget.value, seed)}>
         {!isKnown && <option value="">your own</option>}
-        {catalog.map((each) => (
-          <option value={each.name} title={each.title}>
-            {each.name}
-          </option>
+        {[true, false].map((isFirst) => (
+          <optgroup label={isFirst ? 'To begin with' : 'All others'}>
+            {catalog
+              .filter((each) => each.isFirst === isFirst)
+              .map(({ name, title: about }) => (
+                <option value={name}>{`${name}: ${about}`}</option>
+              ))}
+          </optgroup>
         ))}
       </select>
       <input key={seed} name="seed" aria-label="Seed" inputMode="numeric" autocomplete="off" defaultValue={seed} />

@@ -67,10 +67,10 @@ export const agentRoutes = (node: NodeService): Route[] => [
     summary: 'Agents with all capabilities of `all`, at least one of `any` and none of `none`, ordered by id',
     query: agentsQuery,
     answers: { 200: agentsAnswer },
-    handle: async ({ query: { consistency, all, any, none, swarm, status, where, limit, cursor }, read, signal }) => {
+    handle: async ({ query: { consistency, all, any, none, swarm, status, where, search, limit, cursor }, read, signal }) => {
       // Values need no leader, so neither does a query for them.
       await read(consistency ?? (where === undefined || (await catchesUp(node, signal)) ? 'linearizable' : 'local'));
-      const page = node.agents({ all, any, none, swarm, status, where }, limit, cursor);
+      const page = node.agents({ all, any, none, swarm, status, where, search }, limit, cursor);
       const items = fitting(page.items, ({ agent }) => registrationLength(agent));
       const next = items.length < page.items.length ? items.at(-1)?.agent.id : page.cursor;
       return { body: { items: items.map((view) => agentView(node, view)), cursor: next } };

@@ -13,6 +13,7 @@ import { emptyBody, noQuery } from '../../contract/requests/general.ts';
 import { submitQuery } from '../../contract/requests/tasks.ts';
 import { taskBudgetBody } from '../../contract/steps.ts';
 import { taskId } from '../../core/ids.ts';
+import { searchFor } from '../../core/search.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { StoredBatch } from '../../tasks/batches.ts';
 import { batchNamed, batchView } from '../batches/batch-view.ts';
@@ -32,9 +33,11 @@ export const batchRoutes = (node: NodeService): Route[] => [
     summary: 'Batches, the newest first',
     query: batchesQuery,
     answers: { 200: batchesAnswer },
-    handle: async ({ query, read }) => {
+    handle: async ({ query: { search, ...query }, read }) => {
       await read(query.consistency);
-      const page = pageByName(node.state().batches.all(), positionOf, query);
+      const isFound = searchFor(search);
+      const found = [...node.state().batches.all()].filter(({ id }) => isFound(id));
+      const page = pageByName(found, positionOf, query);
       const views = page.items.map((batch) => ({ ...batchView(node, batch), position: positionOf(batch) }));
       const items = fitting(views, ({ columns }) => columns.join().length);
       return { body: { items, cursor: items.length < views.length ? items.at(-1)?.position : page.cursor } };

@@ -1,10 +1,21 @@
 import { indexAnswer } from '../../contract/answers/general.ts';
-import { keyAnswer, keysAnswer, writtenKeyAnswer } from '../../contract/answers/keys.ts';
+import { foldersAnswer, keyAnswer, keysAnswer, writtenKeyAnswer } from '../../contract/answers/keys.ts';
 import { touchedKeyAnswer } from '../../contract/answers/sessions.ts';
 import { noQuery } from '../../contract/requests/general.ts';
-import { keyBody, keyDeleteQuery, keyListQuery, keyParams, keyQuery, touchBody, transactionBody } from '../../contract/requests/keys.ts';
+import {
+  prefixQuery,
+  keyBody,
+  keyDeleteQuery,
+  keyListQuery,
+  keyParams,
+  keyQuery,
+  touchBody,
+  transactionBody,
+} from '../../contract/requests/keys.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import type { NodeService } from '../../node/service.ts';
+import { searchFor } from '../../core/search.ts';
+import type { NodeService, Page } from '../../node/service.ts';
+import type { KeyEntry, KeyValue } from '../../state/key-value.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { fitting } from '../views.ts';
 import { watchRoute } from './watch.ts';
@@ -18,13 +29,26 @@ export const kvRoutes = (node: NodeService): Route[] => [
     summary: 'Keys that begin with a prefix, in order',
     query: keyListQuery,
     answers: { 200: keysAnswer },
-    handle: async ({ query: { consistency, prefix, limit, cursor }, read, check }) => {
-      check({ keys: [prefix] });
-      await read(consistency);
-      const found = node.state().keys.list(prefix, cursor, limit);
-      const items = fitting(found, ({ key, value }) => key.length + value.length);
-      const isLast = items.length === found.length && found.length < limit;
-      return { body: { items, ...(isLast ? {} : { cursor: items.at(-1)?.key }) } };
+    handle: async ({ query, read, check }) => {
+      check({ keys: [query.prefix] });
+      await read(query.consistency);
+      const page = keyPage(node.state().keys, query);
+      const items = fitting(page.items, ({ key, value }) => key.length + value.length);
+      return { body: { items, cursor: items.length < page.items.length ? items.at(-1)?.key : page.cursor } };
+    },
+  }),
+  route({
+    method: 'GET',
+    path: '/v1/key-folders',
+    cell: { all: 'list', by: 'name' },
+    needs: 'read',
+    summary: 'The beginnings of keys up to their first slash after a prefix, in order',
+    query: prefixQuery,
+    answers: { 200: foldersAnswer },
+    handle: async ({ query, read, check }) => {
+      check({ keys: [query.prefix] });
+      await read(query.consistency);
+      return { body: folderPage(node.state().keys, query) };
     },
   }),
   watchRoute(node),
@@ -109,3 +133,44 @@ export const kvRoutes = (node: NodeService): Route[] => [
     },
   }),
 ];
+
+/** Limit of the keys examined for one page, so that a rare match doesn't block the node. The next page goes on. */
+const maxExamined = 50_000;
+
+interface KeyQuery {
+  readonly prefix: string;
+  readonly search?: string | undefined;
+  readonly limit: number;
+  readonly cursor?: string | undefined;
+}
+
+function keyPage(keys: KeyValue, { prefix, search, limit, cursor = '' }: KeyQuery): Page<KeyEntry> {
+  const isFound = searchFor(search);
+  const items: KeyEntry[] = [];
+  let examined = 0;
+  for (const key of keys.names(prefix, (each) => each <= cursor)) {
+    const entry = isFound(key) ? keys.get(key) : undefined;
+    if (entry !== undefined) items.push(entry);
+    if (items.length === limit || ++examined === maxExamined) return { items, cursor: key };
+  }
+  return { items, cursor: undefined };
+}
+
+/** It skips the keys inside a folder, so their number costs nothing. */
+function folderPage(keys: KeyValue, { prefix, limit, cursor = '' }: KeyQuery): Page<{ readonly name: string }> {
+  const folderOf = (key: string): string => key.slice(0, key.indexOf('/', prefix.length) + 1);
+  const keysAfter = (name: string) => keys.names(prefix, (key) => (folderOf(key) || key) <= name);
+  const items: { readonly name: string }[] = [];
+  let rest = keysAfter(cursor);
+  let last = cursor;
+  for (let examined = 0; ; examined++) {
+    const key = rest.next().value;
+    if (key === undefined) return { items, cursor: undefined };
+    if (items.length === limit || examined === maxExamined) return { items, cursor: last };
+    const name = folderOf(key);
+    last = name || key;
+    if (name === '') continue;
+    items.push({ name });
+    rest = keysAfter(name);
+  }
+}

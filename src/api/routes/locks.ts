@@ -10,7 +10,7 @@ import { lockBounds } from '../../state/bounds.ts';
 import { keptUntilTs, type Lock, type Ticket } from '../../state/locks.ts';
 import { fenceOf } from '../../tasks/task.ts';
 import { indexHeader, type Ok, resultOf, route, type Route } from '../route.ts';
-import { dateOf, fitting } from '../views.ts';
+import { dateOf, fitting, pageByName } from '../views.ts';
 
 /** Locks, for clients that renew their tickets themselves (docs/guide/locks.md). */
 export const lockRoutes = (node: NodeService): Route[] => [
@@ -22,16 +22,17 @@ export const lockRoutes = (node: NodeService): Route[] => [
     summary: 'Locks that are held and begin with a prefix, in order, with their holders and waiters',
     query: keyListQuery,
     answers: { 200: answerParts.pageOf(lockAnswer) },
-    handle: async ({ query: { consistency, prefix, limit, cursor = '' }, read, check }) => {
+    handle: async ({ query: { consistency, prefix, ...query }, read, check }) => {
       check({ keys: [prefix] });
       await read(consistency);
-      const found = node
-        .state()
-        .locks.all()
-        .filter(({ name }) => name.startsWith(prefix) && name > cursor)
-        .toSorted((a, b) => (a.name < b.name ? -1 : 1));
-      const items = fitting(found.slice(0, limit), lengthOf).map(lockView);
-      return { body: { items, cursor: items.length < found.length ? items.at(-1)?.name : undefined } };
+      const all = node.state().locks.all();
+      const page = pageByName(
+        all.filter(({ name }) => name.startsWith(prefix)),
+        ({ name }) => name,
+        query,
+      );
+      const items = fitting(page.items, lengthOf).map(lockView);
+      return { body: { items, cursor: items.length < page.items.length ? items.at(-1)?.name : page.cursor } };
     },
   }),
   route({

@@ -1,6 +1,6 @@
 import { queueAnswer, queueDeletionAnswer, queuesAnswer } from '../../contract/answers/queues.ts';
 import { routesAnswer, routeTestAnswer } from '../../contract/answers/routes.ts';
-import { noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
+import { noQuery, readQuery, searchedPagesQuery } from '../../contract/requests/general.ts';
 import { queueBody, queueParams } from '../../contract/requests/queues.ts';
 import { routesBody, routeTestBody } from '../../contract/requests/routes.ts';
 import type { ViewOf } from '../../contract/view.ts';
@@ -32,7 +32,7 @@ export const queueRoutes = (node: NodeService): Route[] => [
     cell: { all: 'list', by: 'name', sum: queueCounts },
     needs: 'read',
     summary: 'Queues, ordered by name',
-    query: pagesQuery,
+    query: searchedPagesQuery,
     answers: { 200: queuesAnswer },
     handle: async ({ query, read }) => {
       await read(query.consistency);

@@ -8,6 +8,7 @@ import { reserveBody } from '../../contract/requests/reservations.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId } from '../../core/ids.ts';
+import { searchFor } from '../../core/search.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import { reservationId } from '../../state/lapses.ts';
@@ -32,14 +33,15 @@ export const reservationRoutes = (node: NodeService): Route[] => [
     cell: 'onlyFirst',
     needs: 'read',
     summary: 'Reservations of files, oldest first',
-    query: z.strictObject({ consistency, agent: name.optional(), limit, cursor: id.optional() }),
+    query: z.strictObject({ consistency, agent: name.optional(), search: requestParts.search, limit, cursor: id.optional() }),
     answers: { 200: answerParts.pageOf(reservationAnswer) },
     handle: async ({ query, read }) => {
       await read(query.consistency);
       const { reservations } = node.state();
       const all = query.agent === undefined ? reservations.all() : [...reservations.of(agentId(query.agent)).values()];
       const after = fenceIn(query.cursor ?? 'r0');
-      const rest = all.filter(({ fence }) => fence > after);
+      const isFound = searchFor(query.search);
+      const rest = all.filter(({ fence, path, agent }) => fence > after && isFound(path, agent));
       const items = rest.slice(0, query.limit).map(reservationView);
       return { body: { items, cursor: rest.length > items.length ? items.at(-1)?.id : undefined } };
     },

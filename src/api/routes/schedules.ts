@@ -1,6 +1,6 @@
 import { indexAnswer } from '../../contract/answers/general.ts';
 import { scheduleAnswer, schedulesAnswer } from '../../contract/answers/schedules.ts';
-import { emptyBody, noQuery, pagesQuery, readQuery } from '../../contract/requests/general.ts';
+import { emptyBody, noQuery, readQuery, searchedPagesQuery } from '../../contract/requests/general.ts';
 import { scheduleBody, scheduleParams } from '../../contract/requests/schedules.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, messageOf, QuorateError } from '../../core/errors.ts';
@@ -23,7 +23,7 @@ export const scheduleRoutes = (node: NodeService): Route[] => [
     cell: { all: 'list', by: 'name' },
     needs: 'read',
     summary: 'Schedules, ordered by name',
-    query: pagesQuery,
+    query: searchedPagesQuery,
     answers: { 200: schedulesAnswer },
     handle: async ({ query, read }) => {
       await read(query.consistency);

@@ -1,6 +1,6 @@
 import { deletedSessionAnswer, lifeAnswer, sessionAnswer, sessionsAnswer } from '../../contract/answers/sessions.ts';
 import { noQuery } from '../../contract/requests/general.ts';
-import { keyDeleteQuery, keyListQuery, keyQuery } from '../../contract/requests/keys.ts';
+import { keyDeleteQuery, prefixQuery, keyQuery } from '../../contract/requests/keys.ts';
 import { sessionBody, sessionParams, sessionTouchBody } from '../../contract/requests/sessions.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { checkJsonText, weightOfJson } from '../../core/json-text.ts';
@@ -29,7 +29,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     cell: { all: 'list', by: 'id' },
     needs: 'keys',
     summary: 'Sessions whose ids begin with a prefix, in order',
-    query: keyListQuery,
+    query: prefixQuery,
     answers: { 200: sessionsAnswer },
     handle: async ({ query: { consistency, prefix, limit, cursor }, read, check }) => {
       check({ keys: [sessionPrefix + prefix] });

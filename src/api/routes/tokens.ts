@@ -1,11 +1,14 @@
 import { randomBytes } from 'node:crypto';
+import * as z from 'zod';
 import { indexAnswer } from '../../contract/answers/general.ts';
 import { clientTokenAnswer, clientTokensAnswer } from '../../contract/answers/tokens.ts';
 import { idParams } from '../../contract/requests/agents.ts';
-import { noQuery, readQuery } from '../../contract/requests/general.ts';
+import { noQuery, readQuery, viewQuery } from '../../contract/requests/general.ts';
 import { clientTokenBody } from '../../contract/requests/tokens.ts';
 import { createClientToken } from '../../node/client-token.ts';
 import type { NodeService } from '../../node/service.ts';
+import { scopes } from '../../state/tokens.ts';
+import { type Access, bearerOf } from '../callers.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 
 /** Tokens of clients. */
@@ -72,3 +75,23 @@ export const tokenRoutes = (node: NodeService): Route[] => [
     },
   }),
 ];
+
+/** Lets a page offer only what its token can do. */
+export const rightsRoute = (access: Access): Route =>
+  route({
+    method: 'GET',
+    path: '/v1/rights',
+    cell: 'own',
+    needs: 'read',
+    summary: "The scopes that this request's token can use, and whether it can cast the ballots of this node",
+    query: viewQuery,
+    answers: { 200: z.object({ scopes: z.array(z.enum(scopes)), isOperator: z.boolean() }) },
+    handle: async ({ query: { consistency }, read, refusal, header }) => {
+      await read(consistency);
+      const isOperator = await access.admit('operator', bearerOf(header('authorization'))).then(
+        () => true,
+        () => false,
+      );
+      return { body: { scopes: scopes.filter((scope) => refusal(undefined, scope) === undefined), isOperator } };
+    },
+  });

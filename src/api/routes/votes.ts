@@ -5,6 +5,7 @@ import { ballotBody, type VoteBody, voteParams, voteQuery, votesBody, votesQuery
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isObject } from '../../core/object-of.ts';
+import { searchFor } from '../../core/search.ts';
 import type { NodeService, VoteService } from '../../node/service.ts';
 import { certificateDocument, type CertificateDocument, type DecidedItem, evidenceDocument } from '../../verify/document.ts';
 import type { OpenedVote, VoteState, VoteView } from '../../voting/vote-views.ts';
@@ -15,6 +16,8 @@ import { fitting } from '../views.ts';
 
 /** How long to wait for other nodes to report a vote that this node doesn't know. */
 const seekMs = 500;
+/** Votes that one page of a search examines, because each certificate is decoded. The next page goes on from there. */
+const maxSearched = 1000;
 
 export const voteRoutes = (node: NodeService): Route[] => [
   ...sharedRoutes(node).map((each) => membersByAdmin(byVoter(node, each, () => node.votes !== undefined))),
@@ -68,13 +71,16 @@ const sharedRoutes = (node: NodeService): Route[] => [
     summary: 'Votes known to this node, open ones first, newest first',
     query: votesQuery,
     answers: { 200: votesAnswer },
-    handle: async ({ query: { consistency, limit, cursor }, read }) => {
+    handle: async ({ query: { consistency, search, limit, cursor }, read }) => {
       await read(consistency);
-      const found = votesOf(node).list(limit, cursor);
-      const page = fitting(found, ({ payload }) => payload?.length ?? 0);
+      const most = search === undefined ? limit : maxSearched;
+      const examined = votesOf(node).list(most, cursor);
+      const isFound = searchFor(search);
+      const found = examined.filter(({ subject, kind, id }) => isFound(subject, kind) || id.startsWith(search ?? ''));
+      const page = fitting(found.slice(0, limit), ({ payload }) => payload?.length ?? 0);
       const items = page.map(({ certificate: _certificate, ...view }) => shown(view));
-      const isLast = page.length === found.length && found.length < limit;
-      return { body: { items, ...(isLast ? {} : { cursor: page.at(-1)?.id }) } };
+      const last = page.length < found.length ? page.at(-1) : examined[most - 1];
+      return { body: { items, cursor: last?.id } };
     },
   }),
   route({

@@ -5,6 +5,7 @@ const { index, text, ms, flag, named, pageOf } = answerParts;
 
 export const keyAnswer = named('Key', z.object({ key: text, value: text, version: index, ttlMs: ms.optional() }));
 export const keysAnswer = pageOf(keyAnswer);
+export const foldersAnswer = pageOf(z.object({ name: text.describe('the beginning of keys, up to and with a slash') }));
 export const writtenKeyAnswer = z.object({ key: text, version: index, index });
 
 const deletedKeyAnswer = named('DeletedKey', z.object({ key: text, deleted: z.literal(true), version: index }));

@@ -37,6 +37,7 @@ export const voteAnswer = named(
     ...item,
     items: int.describe('votes in its bundle'),
     payload: text.optional().describe('while it is open, once it has arrived at this node; nodes keep none afterwards'),
+    openedMs: ms.describe('when it was opened in its epoch, by the clock of its proposer'),
     timeoutMs: ms,
     leftMs: ms.optional().describe('while it is open: the time that this node still has for its ballot'),
     task: text.optional().describe('while it is open: the task whose handler waits for it'),

@@ -88,6 +88,7 @@ export const agentsQuery = z.strictObject({
   none: list.default([]),
   swarm: tag.optional(),
   status: z.enum(['available', 'busy', 'draining', 'suspect', 'down']).optional(),
+  search: requestParts.search,
   limit,
   cursor,
 });

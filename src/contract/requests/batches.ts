@@ -14,7 +14,7 @@ const rowCursor = count(Number.MAX_SAFE_INTEGER).default(0);
 export const batchParams = z.strictObject({ id: taskName });
 export const newBatchParams = z.strictObject({ id: taskName.max(inputBounds.idLength) });
 export const batchQuery = z.strictObject({ consistency });
-export const batchesQuery = z.strictObject({ consistency, limit, cursor });
+export const batchesQuery = z.strictObject({ consistency, search: requestParts.search, limit, cursor });
 export const rowsQuery = z.strictObject({
   consistency,
   state: z

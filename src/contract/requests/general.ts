@@ -16,3 +16,4 @@ export const readyQuery = z.strictObject({ verbose: z.string().optional() });
 export const historyQuery = z.strictObject({ consistency: viewed, limit: count(1000).pipe(z.number().min(1)).optional() });
 export const snapshotQuery = z.strictObject({ history: switched.default(true).describe('false leaves the history out') });
 export const pagesQuery = z.strictObject({ consistency, limit, cursor });
+export const searchedPagesQuery = pagesQuery.extend({ search: requestParts.search });

@@ -28,7 +28,8 @@ export const transactionBody = z.strictObject({
 
 export const keyQuery = z.strictObject({ consistency, index: count(Number.MAX_SAFE_INTEGER).optional(), wait: duration.default(30_000) });
 export const keyDeleteQuery = z.strictObject({ ifVersion: count(Number.MAX_SAFE_INTEGER).optional() });
-export const keyListQuery = z.strictObject({ consistency, prefix: z.string().max(maxKeyLength).default(''), limit, cursor });
+export const prefixQuery = z.strictObject({ consistency, prefix: z.string().max(maxKeyLength).default(''), limit, cursor });
+export const keyListQuery = prefixQuery.extend({ search: requestParts.search });
 export const watchQuery = z.strictObject({
   consistency,
   prefix: z.string().max(maxKeyLength).default(''),

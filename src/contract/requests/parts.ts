@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { namePattern, taskIdPattern } from '../../core/ids.ts';
+import { namePattern, nameRule, taskIdPattern } from '../../core/ids.ts';
 import { compact } from '../../core/object-of.ts';
 import { isStepName, stepNameRule } from '../../core/steps.ts';
 import { isReachableKey, maxKeyLength, maxLabelLength, maxTags } from '../../state/bounds.ts';
@@ -9,8 +9,8 @@ import { maxBroadcastLength } from '../../wire/limits.ts';
 /** Longest wait of a blocking read. */
 const maxWaitMs = 60_000;
 
-const name = z.string().regex(namePattern, `must match ${namePattern.source}`);
-const taskName = z.string().regex(taskIdPattern, `must match ${taskIdPattern.source}`);
+const name = z.string().regex(namePattern, nameRule);
+const taskName = z.string().regex(taskIdPattern, `${nameRule} { }`);
 /** A type, capability, swarm or group. */
 const tag = z.string().refine(isTag, { error: tagRule, abort: true }).describe(tagRule);
 /** A swarm or group, whose name is a segment of paths. */
@@ -44,6 +44,7 @@ const list = z.string().max(16_384).transform(commaSeparated).pipe(tags);
 const consistency = z.enum(['linearizable', 'leader', 'local']).default('linearizable');
 const limit = count(1000).pipe(z.number().min(1)).default(100).describe('1 to 1000; default 100');
 const cursor = z.string().max(2048).optional();
+const search = z.string().max(maxKeyLength).optional().describe('a part of their names, in any case');
 /** For a node's own view, which clients also need when there is no quorum. */
 const viewed = z.enum(['linearizable', 'leader', 'local']).default('local');
 
@@ -92,4 +93,5 @@ export const requestParts = {
   viewed,
   limit,
   cursor,
+  search,
 };

@@ -41,5 +41,10 @@ const voteBody = z.strictObject({
 export const votesBody = z.union([z.array(voteBody).max(1000), voteBody]);
 export const ballotBody = z.strictObject({ choice: bytesUpTo(64) });
 export const voteQuery = z.strictObject({ consistency: viewed, wait: duration.optional() });
-export const votesQuery = z.strictObject({ consistency: viewed, cursor: voteId.optional(), limit });
+export const votesQuery = z.strictObject({
+  consistency: viewed,
+  search: requestParts.search.describe('a part of their subjects or kinds, in any case, or the beginning of their ids'),
+  cursor: voteId.optional(),
+  limit,
+});
 export type VoteBody = z.infer<typeof voteBody>;

@@ -1,4 +1,5 @@
 import type { AgentId } from '../../core/ids.ts';
+import { searchFor } from '../../core/search.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { PublishedValues } from '../gossip/published-values.ts';
 import type { Peers } from '../members/peers.ts';
@@ -52,8 +53,9 @@ export function agentPage(
   let scanned = 0;
   let last: AgentId | undefined;
   const { registry } = parts.replica.state;
+  const isFound = searchFor(query.search);
   for (const id of registry.candidates(query, cursor)) {
-    const agent = registry.matches(id, query) ? registry.get(id) : undefined;
+    const agent = isFound(id) && registry.matches(id, query) ? registry.get(id) : undefined;
     const view = agent && viewOfAgent(parts, agent, nowMs);
     const isWanted = view !== undefined && fits(view, query);
     if (scanned++ === maxScanned || (isWanted && items.length === limit)) return { items, cursor: last };

@@ -135,7 +135,7 @@ describe('end to end: reviews and signed approvals of changes', function () {
   it('records who has rejected and approved it, and why', async () => {
     await tab.page.getByLabel('Your name').fill('lead');
     await tab.page.getByLabel('Your reason').fill(hostile);
-    await tab.button('Reject').click();
+    await tab.doubleClick(tab.button('Reject'));
     await tab.sees('night-1 is rejected.', 'rejected by lead');
     await tab.button('Approve').click();
 
@@ -148,8 +148,9 @@ describe('end to end: reviews and signed approvals of changes', function () {
     await tab.button('Ask for changes').click();
     await tab.sees('Write above what should change.');
     await tab.page.getByLabel('Your reason').pressSequentially('Call it j/k.');
-    await tab.button('Ask for changes').dblclick();
+    await tab.doubleClick(tab.button('Ask for changes'));
     const { revision = '', worktree, base } = await changeOf('night-2', 'changes_requested');
+    await tab.sees(`This change has a revision, ${revision}.`);
     await tab.page.getByRole('link', { name: revision }).click();
 
     await tab.sees('Revises night-2: Call it j/k.', 'mended new', `Edited in ${worktree}.`);

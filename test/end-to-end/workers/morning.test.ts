@@ -93,6 +93,7 @@ describe('end to end: the morning after a batch of changes @soak', function () {
   it('reviews by keys, marks the conflict, lands, and shows only the resolution', async () => {
     const tab = await Tab.open(browser, `${base}/ui/`);
     const press = async (key: string, ...texts: (string | RegExp)[]): Promise<void> => {
+      await tab.isCalm();
       await tab.page.keyboard.press(key);
       await tab.sees(...texts);
     };
@@ -103,12 +104,13 @@ describe('end to end: the morning after a batch of changes @soak', function () {
     await tab.check('reviews', 'phone', 'light');
 
     await press('n', '5+five');
-    await press('a', '6+six');
+    await tab.doubleClick(tab.button('Approve'));
+    await tab.sees('6+six');
     await press('a', '20+night-3');
     await press('c');
     await tab.page.keyboard.type('Try again.');
     await press('Control+Enter', /approved.*approved.*night-3\.rev-/s);
-    await tab.button('Land approved').click();
+    await tab.doubleClick(tab.button('Land approved'));
     await tab.sees('1 of 2 landed', 'git merge --ff-only refs/heads/quorate/landed/main', '2 changes to review');
     await waitingIs(/^review night-2\.rev-\w+,review night-3\.rev-\w+$/);
     await tab.check('landing', 'phone', 'light');

@@ -237,6 +237,7 @@ function addTasks(log: Writer): void {
       author: 'a1',
       revisions: [],
     },
+    { op: 'SettleFailure', task: taskId('archived'), createdIndex: 1, endedTs: 5, queue: 'default', swarm: undefined, copies: [] },
     { op: 'PutHistory', keepMs: 90 * 86_400_000, floorTs: 1 },
     { op: 'EraseTasks', ids: [{ task: taskId('purged-dead') }] },
     { op: 'ReleaseTask', ...of('released') },

@@ -56,6 +56,27 @@ export class Tab {
     return this.page.getByRole('button', { name, exact: true });
   }
 
+  /** Clicks twice at the place of a control, 200 ms apart, whatever is there by then. Resolves once all is calm. */
+  async doubleClick(control: Locator): Promise<void> {
+    await control.click({ trial: true });
+    const { x = 0, y = 0, width = 0, height = 0 } = (await control.boundingBox()) ?? {};
+    await this.page.mouse.move(x + width / 2, y + height / 2);
+    await this.isCalm();
+    // A timer of the page sends the second click, so that a busy test can't delay it.
+    await this.page.evaluate(`new Promise((clicked) => {
+      const place = { clientX: ${x + width / 2}, clientY: ${y + height / 2}, detail: 1, bubbles: true, cancelable: true };
+      const click = () => document.elementFromPoint(place.clientX, place.clientY).dispatchEvent(new MouseEvent('click', place));
+      click();
+      setTimeout(() => clicked(click()), 200);
+    })`);
+    await this.isCalm();
+  }
+
+  /** Waits until no action runs or pauses. */
+  async isCalm(): Promise<void> {
+    await this.page.locator('body:not(:has([aria-busy=true], [aria-disabled=true]))').waitFor();
+  }
+
   /** Checks the page with axe and for its width. With SCREENSHOTS=1, saves a picture in `dist/screenshots`. */
   async check(name: string, ...kinds: (keyof typeof looks)[]): Promise<void> {
     const { page } = this;
