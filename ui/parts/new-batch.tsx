@@ -15,6 +15,7 @@ import {
   terms,
 } from '../data/draft.ts';
 import { linkTo } from '../data/place.ts';
+import { isReadOnly } from '../data/request.ts';
 import { may } from '../data/rights.ts';
 import { counted, number, sentence } from '../words.ts';
 import { Action } from './actions.tsx';
@@ -44,7 +45,7 @@ const encodings = {
 
 /** Takes a file that is dropped anywhere on the dashboard, which the browser would otherwise open in its place. */
 export function onFileDrag(event: DragEvent): void {
-  if (event.dataTransfer?.types.includes('Files') !== true || !may('submit')) return;
+  if (event.dataTransfer?.types.includes('Files') !== true || isReadOnly) return;
   event.preventDefault();
   const [file] = event.dataTransfer.files;
   if (event.type !== 'drop' || file === undefined) return;

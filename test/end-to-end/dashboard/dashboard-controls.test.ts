@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import type { Browser, Locator } from 'playwright-core';
+import type { Browser } from 'playwright-core';
 import { stepsCapability } from '../../../src/core/steps.ts';
 import { startBrowser } from '../../support/dashboard/browser.ts';
 import { Tab } from '../../support/dashboard/dashboard-tab.ts';
@@ -16,7 +16,6 @@ describe('end to end: the actions and the lists of the dashboard', function () {
   let browser: Browser;
   let tab: Tab;
   let token: string;
-  let generation: unknown;
   /** The tab's requests that change something. */
   const changes: string[] = [];
 
@@ -31,6 +30,7 @@ describe('end to end: the actions and the lists of the dashboard', function () {
   const fill = (name: string, text: string) => tab.page.getByRole('textbox', { name, exact: true }).first().fill(text);
 
   async function claim(task: string): Promise<number | undefined> {
+    const { generation } = await ask('PUT', 'agents/worker', { capabilities: [stepsCapability], ttlMs: 300_000 });
     const { items } = (await ask('POST', 'agents/worker/claims', { generation, task })) as { items: { fence: number }[] };
     return items[0]?.fence;
   }
@@ -57,7 +57,6 @@ describe('end to end: the actions and the lists of the dashboard', function () {
       startBrowser(),
     ]);
     token = readFileSync(join(cluster.directory, 'admin.token'), 'utf8').trim();
-    ({ generation } = await ask('PUT', 'agents/worker', { capabilities: [stepsCapability], concurrency: 8, ttlMs: 300_000 }));
     tab = await open(token);
     tab.page.on('request', (request) => {
       if (request.method() !== 'GET') changes.push(`${request.method()} ${new URL(request.url()).pathname.slice('/v1/'.length)}`);
@@ -312,19 +311,20 @@ describe('end to end: the actions and the lists of the dashboard', function () {
   describe('a list of ten pages @soak', () => {
     /** Follows the links to the next page, and returns all names that match. */
     async function namesIn(list: string, wanted: RegExp, first: string): Promise<readonly string[]> {
-      const next: Locator = tab.page.getByLabel(`Pages of the ${list}`).getByText('Next page');
+      const pager = tab.page.getByLabel(`Pages of the ${list}`);
+      const next = pager.getByText('Next page');
       const names = new Set<string>();
-      const shown = async (): Promise<string[]> => (await tab.page.getByRole('main').innerText()).match(wanted) ?? [];
       await tab.sees(first);
       for (;;) {
-        const page = await until(`a new page of the ${list}`, async () => {
-          const found = await shown();
-          const isLast = (await tab.page.getByText(`No further ${list}`).count()) > 0;
-          return isLast || found.some((name) => !names.has(name)) ? found : undefined;
+        const { found, isLast } = await until(`a new page of the ${list}`, async () => {
+          const links = (await pager.allInnerTexts()).join();
+          const shown = (await tab.page.getByRole('main').innerText()).match(wanted) ?? [];
+          if (links.trim() === '← First page') return { found: shown, isLast: true };
+          return shown.some((name) => !names.has(name)) ? { found: shown, isLast: names.size === 0 && links === '' } : undefined;
         });
-        for (const name of page) names.add(name);
-        if ((await next.count()) === 0) return [...names].toSorted();
-        await next.click();
+        for (const name of found) names.add(name);
+        if (isLast) return [...names].toSorted();
+        if ((await pager.innerText()).includes('Next page')) await next.click();
       }
     }
 
@@ -434,11 +434,11 @@ describe('end to end: the actions and the lists of the dashboard', function () {
 
       const types = numbered('kin-', 1000);
       await ask('POST', 'tasks', { id: 'parent', type: 'plan', leaseMs: 600_000 });
-      await ask('POST', 'tasks/parent/children', {
-        fence: await claim('parent'),
-        name: 'all',
-        tasks: types.map((type) => ({ type, labels: { of: 'parent' } })),
-      });
+      const fence = await claim('parent');
+      for (let at = 0; at < 1000; at += 250) {
+        const tasks = types.slice(at, at + 250).map((type) => ({ type, labels: { of: 'parent' } }));
+        await ask('POST', 'tasks/parent/children', { fence, name: `from-${at}`, tasks });
+      }
       await tab.go('/tasks/parent?children-cursor=900');
       await tab.page.getByRole('cell', { name: 'kin-1999' }).waitFor();
 
