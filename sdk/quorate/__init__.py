@@ -23,8 +23,9 @@ AsyncClient and AsyncWorker are the same for asyncio. Times are in seconds, unle
 
 from ._async_client import AsyncClient
 from ._client import Client
-from ._context import Context
-from ._errors import Fatal, NoResultError, Paused, QuorateError, Retry, WorkerUnavailableError
+from ._context import AsyncContext, Context
+from ._definitions import Task, TaskDefinition, define_task
+from ._errors import Fatal, NoResultError, Paused, QuorateError, Retry, TaskFailedError, WorkerUnavailableError
 from ._handlers import Handler as Handler
 from ._keys import KeyChange
 from ._locks import HeldLock
@@ -39,7 +40,11 @@ from ._typed_records import (
     LockHolderRecord,
     LockRecord,
     LockWaiterRecord,
+    Message,
+    TaskUpdate,
+    VoteDecision,
 )
+from ._typed_tasks import AsyncTypedTasks, TypedTasks
 from ._worker import AsyncWorker, Worker
 
 __version__ = "2.0.0"
@@ -47,6 +52,8 @@ __version__ = "2.0.0"
 __all__ = [
     "AgentRecord",
     "AsyncClient",
+    "AsyncContext",
+    "AsyncTypedTasks",
     "AsyncWorker",
     "Client",
     "Context",
@@ -60,14 +67,22 @@ __all__ = [
     "LockHolderRecord",
     "LockRecord",
     "LockWaiterRecord",
+    "Message",
     "NoResultError",
     "Paused",
     "QuorateError",
     "Record",
     "Retry",
     "Step",
+    "Task",
+    "TaskDefinition",
+    "TaskFailedError",
+    "TaskUpdate",
+    "TypedTasks",
+    "VoteDecision",
     "Worker",
     "WorkerUnavailableError",
+    "define_task",
 ]
 
 # Pickles and tracebacks name a class by its module, and must not depend on the private modules.

@@ -13,11 +13,14 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Literal, Protocol, TypeVar, overload
 
 from ._client import _BATCH_LOOK, Client, _has_ended
+from ._definitions import TaskDefinition, _Payload, _Returned
+from ._encoding import _path
 from ._locks import HeldLock, _AsyncLockBlock, _LockBlock
 from ._records import Record
 from ._timing import _POLL, _now
-from ._typed_records import KeyRecord, KeyUpdate, LockRecord
-from ._watches import _key_watch, _Listener, _lock_watch, _prefix_watch
+from ._typed_records import KeyRecord, KeyUpdate, LockRecord, TaskUpdate
+from ._typed_tasks import AsyncTypedTasks
+from ._watches import _event_watch, _family_watch, _key_watch, _Listener, _lock_watch, _prefix_watch
 
 # Python 3.9 lacks these names. Type checkers bring their own `typing_extensions`.
 if TYPE_CHECKING:
@@ -75,7 +78,9 @@ class AsyncClient:
     request = _twin(Client.request)
     submit = _twin(Client.submit)
     submit_all = _twin(Client.submit_all)
-    task = _twin(Client.task)
+    tasks = _iterating_twin(Client.tasks)
+    approve = _twin(Client.approve)
+    reject = _twin(Client.reject)
     cancel = _twin(Client.cancel)
     retry = _twin(Client.retry)
     signal = _twin(Client.signal)
@@ -103,6 +108,48 @@ class AsyncClient:
     txn = _twin(Client.txn)
     get_lock = _twin(Client.get_lock)
     break_lock = _twin(Client.break_lock)
+    send_message = _twin(Client.send_message)
+    messages = _twin(Client.messages)
+    read_messages = _twin(Client.read_messages)
+    decide = _twin(Client.decide)
+    queues = _iterating_twin(Client.queues)
+    queue = _twin(Client.queue)
+    queue_stats = _twin(Client.queue_stats)
+    set_queue = _twin(Client.set_queue)
+    delete_queue = _twin(Client.delete_queue)
+    schedules = _iterating_twin(Client.schedules)
+    schedule = _twin(Client.schedule)
+    set_schedule = _twin(Client.set_schedule)
+    pause_schedule = _twin(Client.pause_schedule)
+    resume_schedule = _twin(Client.resume_schedule)
+    delete_schedule = _twin(Client.delete_schedule)
+
+    @overload
+    def task(self, id: str, *, wait: float = 0) -> Coroutine[Any, Any, Record]: ...
+
+    @overload
+    def task(self, id: TaskDefinition[_Payload, _Returned]) -> AsyncTypedTasks[_Payload, _Returned]: ...
+
+    def task(
+        self, id: str | TaskDefinition[Any, Any], *, wait: float = 0
+    ) -> Coroutine[Any, Any, Record] | AsyncTypedTasks[Any, Any]:
+        """Like Client.task. For a definition, await the methods of its result: `await client.task(d).run(payload)`."""
+        if isinstance(id, TaskDefinition):
+            return AsyncTypedTasks(self, id)
+        return self.request("GET", _path("tasks", id), wait=wait)
+
+    def follow(self, id: str) -> AsyncGenerator[TaskUpdate, None]:
+        return _family_watch(self._client._nodes, id).async_changes()
+
+    def events(
+        self,
+        kinds: Sequence[str] = (),
+        *,
+        after: int | Sequence[int] = 0,
+        on_stale: _Listener | None = None,
+        on_current: _Listener | None = None,
+    ) -> AsyncGenerator[Record, None]:
+        return _event_watch(self._client._nodes, kinds, after, on_stale, on_current).async_changes()
 
     async def wait(self, id: str, timeout: float = math.inf) -> Record:
         """Returns the task when it has ended, in whatever state. Raises TimeoutError after `timeout` seconds."""

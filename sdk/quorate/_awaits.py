@@ -32,6 +32,9 @@ class _StepOrder:
         return turn
 
     def _hand_out(self, after_turns: int) -> None:
+        # The handler has reacted if the loop has nothing else to run. Only asyncio's own loops show that.
+        if not getattr(self._loop, "_ready", True):
+            after_turns = 0
         if after_turns == 0:
             _, turn = heapq.heappop(self._waiting)
             if not turn.cancelled():

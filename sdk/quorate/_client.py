@@ -16,15 +16,29 @@ from itertools import accumulate
 from typing import Any, Callable, Literal, TypeVar, overload
 from urllib.parse import quote
 
+from ._definitions import TaskDefinition, _Payload, _Returned, _submission_of
 from ._encoding import _MAX_BODY_BYTES, _json_text, _path, _target
 from ._errors import QuorateError, _is_absence
 from ._keys import KeyChange, _body_of_change
 from ._locks import HeldLock, _condition_of, _lock_path, _LockBlock
 from ._nodes import _Nodes
-from ._records import Record, _fields
+from ._records import Record, _camel, _fields
 from ._timing import _ANSWER, _POLL, _now, _pause
-from ._typed_records import AgentRecord, KeyLifetime, KeyRecord, KeyUpdate, KeyWrite, LockRecord, _lock_of
-from ._watches import _key_watch, _Listener, _lock_watch, _prefix_watch
+from ._typed_records import (
+    AgentRecord,
+    KeyLifetime,
+    KeyRecord,
+    KeyUpdate,
+    KeyWrite,
+    LockRecord,
+    Message,
+    TaskUpdate,
+    VoteDecision,
+    _lock_of,
+)
+from ._typed_tasks import TypedTasks
+from ._votes import _Vote
+from ._watches import _event_watch, _family_watch, _key_watch, _Listener, _lock_watch, _prefix_watch
 
 _FINAL = ("succeeded", "dead", "cancelled", "expired")
 # Codes of a task in a bulk submission that say nothing about the task itself, with their statuses.
@@ -48,7 +62,7 @@ _T = TypeVar("_T")
 
 
 class Client:
-    """Submits tasks, reads and writes keys, and takes locks. Threads may share it.
+    """Submits and follows tasks, reads and writes keys, takes locks, and holds votes. Threads may share it.
 
     A request that fails for now is repeated, at the other nodes too, for `timeout` seconds. A write takes effect once.
     The defaults are those of the command line: the QUORATE_ variables, then the current context, or that of `context`.
@@ -140,8 +154,40 @@ class Client:
                 raise
         return items
 
-    def task(self, id: str, *, wait: float = 0) -> Record:
+    @overload
+    def task(self, id: str, *, wait: float = 0) -> Record: ...
+
+    @overload
+    def task(self, id: TaskDefinition[_Payload, _Returned]) -> TypedTasks[_Payload, _Returned]: ...
+
+    def task(self, id: str | TaskDefinition[Any, Any], *, wait: float = 0) -> Record | TypedTasks[Any, Any]:
+        """Returns the task with this id. For a definition, returns an object with `submit`, `result` and `run`."""
+        if isinstance(id, TaskDefinition):
+            return TypedTasks(self, id)
         return self.request("GET", _path("tasks", id), wait=wait)
+
+    def tasks(self, **query: Any) -> Iterator[Record]:
+        """Yields tasks in the order of their submission. Takes the parameters of GET /v1/tasks, such as state."""
+        return self._items("/v1/tasks", **query)
+
+    def follow(self, id: str, *, stop: threading.Event | None = None) -> Generator[TaskUpdate, None, None]:
+        """Yields the changes of state, the progress and the output of a task and all its descendants, once each.
+
+        It begins with the task's beginning, outlasts any outage, and ends with the task or when `stop` is set.
+        """
+        return _family_watch(self._nodes, id).changes(stop)
+
+    def events(
+        self,
+        kinds: Sequence[str] = (),
+        *,
+        after: int | Sequence[int] = 0,
+        on_stale: _Listener | None = None,
+        on_current: _Listener | None = None,
+        stop: threading.Event | None = None,
+    ) -> Generator[Record, None, None]:
+        """Yields the cluster's events after a log index, by default all that the node still has. It is a `watch`."""
+        return _event_watch(self._nodes, kinds, after, on_stale, on_current).changes(stop)
 
     def wait(self, id: str, timeout: float = math.inf) -> Record:
         """Returns the task when it has ended, in whatever state. Raises TimeoutError after `timeout` seconds."""
@@ -174,8 +220,16 @@ class Client:
         return self.request("POST", _path("tasks", id, f"/signals/{quote(name, safe='')}"), {"value": value})
 
     def steps(self, id: str) -> Record:
-        """Returns the saved steps as `["items"]`, with `saved`, `wait`, `signals` and `children`."""
+        """Returns the saved steps as `["items"]`, with `saved`, `waits`, `signals` and `children`."""
         return self.request("GET", _path("tasks", id, "/steps"))
+
+    def approve(self, id: str, *, by: str | None = None, reason: str | None = None) -> Record:
+        """Approves a task that waits for a person. `by` and `reason` go into its history."""
+        return self.request("POST", _path("tasks", id, "/gates/approval"), _fields(open=True, by=by, reason=reason))
+
+    def reject(self, id: str, *, by: str | None = None, reason: str | None = None) -> Record:
+        """Refuses the approval, which cancels the task."""
+        return self.request("POST", _path("tasks", id, "/gates/approval"), _fields(open=False, by=by, reason=reason))
 
     def set_budget(self, id: str, budget: dict[str, float]) -> Record:
         """Changes the budget of a task and its children, for example to `{"usd": 10}`."""
@@ -216,6 +270,116 @@ class Client:
     def wake(self, agent: str) -> Record:
         """Ends the rest of an agent, and that of its whole account."""
         return self.request("POST", _path("agents", agent, "/wake"))
+
+    def send_message(
+        self,
+        text: str,
+        *,
+        agent: str | None = None,
+        swarm: str | None = None,
+        sender: str | None = None,
+        task: str | None = None,
+    ) -> Record:
+        """Sends a message to an agent or a swarm. It waits until it is read. Returns `number` and `recipients`.
+
+        `sender` is the agent that speaks, and `task` the task that the message is about.
+        """
+        if (agent is None) == (swarm is None):
+            raise ValueError("a message goes either to an agent or to a swarm")
+        path = _path("agents" if swarm is None else "swarms", agent or swarm or "", "/messages")
+        return self.request("POST", path, _fields(text=text, task=task, **{"from": sender}))
+
+    def messages(self, agent: str, *, wait: float = 0) -> list[Message]:
+        """Returns the unread messages, the oldest first. If there is none, it waits up to `wait` seconds for one."""
+        return [Message(each) for each in self.request("GET", _path("agents", agent, "/messages"), wait=wait)["items"]]
+
+    def read_messages(self, agent: str, up_to: int) -> Record:
+        """Marks the messages up to this number as read, which removes them."""
+        return self.request("POST", _path("agents", agent, "/messages/read"), {"upTo": up_to})
+
+    def decide(
+        self,
+        subject: str,
+        *,
+        genesis: str,
+        kind: str = "decision",
+        payload: Any = "",
+        options: Sequence[str] = ("approve", "reject"),
+        min_support: int | None = None,
+        timeout_ms: int | None = None,
+        valid_ms: int | None = None,
+        chain: str | None = None,
+        idempotency_key: str | None = None,
+    ) -> VoteDecision:
+        """Opens a vote, waits for its end, and verifies its certificate. Check `outcome`: a rejection is an end too.
+
+        `genesis` is the text of the cluster's genesis.json, from a source that you trust. The voters have `timeout_ms`,
+        by default 5 s. Calls with the same `idempotency_key` get the same vote. A bad proof raises `bad_certificate`.
+        """
+        if genesis is None:
+            raise TypeError("decide needs the text of genesis.json, from a source that you trust")
+        terms = {"min_support": min_support, "timeout_ms": timeout_ms, "valid_ms": valid_ms}
+        vote = _Vote(subject, kind, payload, options, genesis, chain, **terms)
+        key = idempotency_key or uuid.uuid4().hex
+        found = self._repeat(partial(self._nodes.ask, "POST", "/v1/votes", vote.body), key, True)
+        path = _path("votes", found.id)
+        while "certificate" not in found:
+            try:
+                found = self.request("GET", path, wait=_POLL)
+            except QuorateError as error:
+                if not error.is_temporary:
+                    detail = f"vote {found.id} was opened, but its end can't be read: {error.detail}"
+                    raise QuorateError("outcome_unknown", detail, error.status, error.data) from error
+                time.sleep(_pause(3))
+        return vote.decision_in(found, must_be_current=True)
+
+    def queues(self) -> Iterator[Record]:
+        return self._items("/v1/queues")
+
+    def queue(self, name: str) -> Record:
+        """Returns its settings, with `waiting` and `running`."""
+        return self.request("GET", _path("queues", name))
+
+    def queue_stats(self, name: str) -> Record:
+        """Returns the queue's work in the last hour."""
+        return self.request("GET", _path("queues", name, "/stats"))
+
+    def set_queue(self, name: str, **settings: Any) -> Record:
+        """Creates the queue, or changes the named settings, such as max_running and paused. None resets one."""
+        return self.request("PUT", _path("queues", name), _queue_settings(settings))
+
+    def delete_queue(self, name: str) -> Record:
+        return self.request("DELETE", _path("queues", name))
+
+    def schedules(self) -> Iterator[Record]:
+        return self._items("/v1/schedules")
+
+    def schedule(self, name: str) -> Record:
+        return self.request("GET", _path("schedules", name))
+
+    def set_schedule(
+        self,
+        name: str,
+        cron: str,
+        task: dict[str, Any],
+        *,
+        tz: str | None = None,
+        overlap: Literal["skip", "queue"] | None = None,
+        missed: Literal["last", "all", "none"] | None = None,
+    ) -> Record:
+        """Creates or replaces the whole schedule. `task` has the fields of `submit`; its type may be a definition."""
+        body = _fields(cron=cron, task=_submission_of(task), tz=tz, overlap=overlap, missed=missed)
+        return self.request("PUT", _path("schedules", name), body)
+
+    def pause_schedule(self, name: str) -> Record:
+        """Its dates make no task until it is resumed, and are not made up for."""
+        return self.request("POST", _path("schedules", name, "/pause"), {})
+
+    def resume_schedule(self, name: str) -> Record:
+        return self.request("POST", _path("schedules", name, "/resume"), {})
+
+    def delete_schedule(self, name: str) -> Record:
+        return self.request("DELETE", _path("schedules", name))
 
     def submit_batch(
         self, id: str, type: str, payloads: Iterable[Any], batch_budget: dict[str, float] | None = None, **fields: Any
@@ -478,6 +642,15 @@ def _add_up(sums: dict[str, Any], more: dict[str, Any]) -> None:
             sums[name] += [each for each in value if each not in sums[name]]
         else:
             sums[name] = value if isinstance(value, str) else round(sums.get(name, 0) + value, 6)
+
+
+def _queue_settings(settings: Mapping[str, Any], is_budget: bool = False) -> dict[str, Any]:
+    """Spells the settings as the API does, at any depth. The units of a budget are the user's own names."""
+    spelt = {name: name if is_budget and name != "per_ms" else _camel(name) for name in settings}
+    return {
+        spelt[name]: _queue_settings(value, name == "budget") if isinstance(value, Mapping) else value
+        for name, value in settings.items()
+    }
 
 
 def _status_of(item: Record) -> int:

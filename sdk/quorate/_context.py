@@ -6,12 +6,13 @@ import math
 import re
 import threading
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Coroutine, Iterable, Sequence
 from datetime import timedelta
 from functools import partial
-from typing import Any, Callable
+from typing import TYPE_CHECKING, Any, Callable, overload
 from urllib.parse import quote
 
+from ._definitions import TaskDefinition, _Given, _Payload, _Returned
 from ._encoding import _path, _text
 from ._errors import QuorateError
 from ._nodes import _Nodes
@@ -21,7 +22,9 @@ from ._prompts import _rendered
 from ._records import Record, _fields
 from ._step_function import _RetryPolicy
 from ._steps import _Steps
-from ._timing import _ANSWER, _LOOK, _MIN_PAUSE, _PATIENCE, _REPORT, _now, _pause, _seconds_of
+from ._timing import _ANSWER, _LOOK, _MIN_PAUSE, _PATIENCE, _REPORT, _now, _pause, _seconds_of, _wait_ms
+from ._typed_records import VoteDecision
+from ._votes import _Vote
 
 _MAX_ATTACHED_BYTES = 8 * 1024 * 1024
 # Time for a node to take a file.
@@ -34,9 +37,9 @@ class Context:
     `fence` rises with every assignment. Pass it to the systems that the task writes to, so that they can refuse an
     earlier holder. `traceparent`, `tracestate`, `baggage` and `correlation` may be None.
 
-    A handler always starts at its top, and a step or wait whose name is saved returns its value at once. A wait without
-    an outcome raises `Paused`. An `async def` handler awaits these calls, or its task is dead. `saved` is the
-    checkpoint, or None.
+    A handler always starts at its top, and a step or wait whose name is saved returns its value at once. Once only
+    waits are open, they raise `Paused`. An `async def` handler awaits these calls, or its task is dead. It may combine
+    them like any coroutines. `saved` is the checkpoint, or None.
     """
 
     def __init__(
@@ -104,6 +107,48 @@ class Context:
         options = partial(_RetryPolicy, attempts, backoff, timeout)
         return self._steps.begin("step", name, self._steps.step(name, run, options))
 
+    @overload
+    def call(
+        self, name: str, task: TaskDefinition[_Payload, _Returned], payload: _Given[_Payload], **fields: Any
+    ) -> _Returned: ...
+
+    @overload
+    def call(self, name: str, task: str, payload: Any = None, **fields: Any) -> Any: ...
+
+    def call(self, name: str, task: str | TaskDefinition[Any, Any], payload: Any = None, **fields: Any) -> Any:
+        """Starts a child of this definition or type, waits for it, and returns its checked result.
+
+        `fields` are those of `Client.submit`. If the child doesn't succeed, each run raises `TaskFailedError`.
+        """
+        return self._steps.begin("call", name, self._steps.call(name, task, payload, fields))
+
+    def vote(
+        self,
+        name: str,
+        *,
+        subject: str,
+        kind: str = "decision",
+        payload: Any = "",
+        options: Sequence[str] = ("approve", "reject"),
+        min_support: int | None = None,
+        open_for: float | str | timedelta | None = None,
+        valid_ms: int | None = None,
+        genesis: str | None = None,
+        chain: str | None = None,
+    ) -> VoteDecision:
+        """Asks the voters once, and waits for the end of their vote. They have `open_for`, by default a day.
+
+        Check `outcome`: a rejection is an end too. With `genesis`, it verifies the certificate as `Client.decide` does.
+        """
+
+        def vote() -> _Vote:
+            timeout_ms = None if open_for is None else _wait_ms(open_for)
+            terms = {"min_support": min_support, "timeout_ms": timeout_ms, "valid_ms": valid_ms}
+            return _Vote(subject, kind, payload, options, genesis, chain, **terms)
+
+        decision: VoteDecision = self._steps.begin("vote", name, self._steps.vote(name, vote))
+        return decision
+
     def on_cancel(self, name: str, task: dict[str, Any] | None) -> Any:
         """Saves a task that the cluster submits once if this task is cancelled or expires. None withdraws it."""
         return self._steps.begin("on_cancel", name, self._steps.on_cancel(name, task))
@@ -124,7 +169,10 @@ class Context:
         return self._steps.begin("ask", name, self._steps.ask(name, question))
 
     def spawn(self, name: str, tasks: Iterable[dict[str, Any]], *, detached: bool = False) -> Any:
-        """Submits all children or none, and returns their ids. Unless `detached`, they end with their parent."""
+        """Submits all children or none, and returns their ids. Unless `detached`, they end with their parent.
+
+        The `type` of a child may be a definition.
+        """
         return self._steps.begin("spawn", name, self._steps.spawn(name, tasks, detached))
 
     def join(self, name: str, spawns: str | Sequence[str], *, first: bool = False) -> Any:
@@ -160,9 +208,15 @@ class Context:
         self._tell(usage=usage)
 
     def output(self, text: str) -> None:
-        """Adds to the attempt's output. The history keeps its first 4 MiB and its last 64 KiB."""
+        """Adds to the attempt's output. The history keeps its first 4 MiB and its last 64 KiB.
+
+        A replay doesn't repeat what earlier runs have written outside their steps.
+        """
         with self._lock:
-            self._output.write(text.encode(errors="replace"))
+            self._steps.output(text)
+
+    def _write_output(self, text: str) -> None:
+        self._output.write(text.encode(errors="replace"))
 
     def attach(self, name: str, content: bytes | str) -> Record:
         """Keeps a file of up to 8 MiB with this attempt, and returns once it is durable. Text is written as UTF-8.
@@ -267,6 +321,7 @@ class Context:
             pass
         with self._lock:
             self._output.drop_head()
+            self._output.repeat_last_words()
         while self._output and not self._renew(nodes) and self._has_outcome and _now() < end:
             time.sleep(_LOOK)
 
@@ -276,3 +331,37 @@ class Context:
         if self._hold_ms:
             pause = min(pause, _patient_interval(self._certain_for(self._hold_ms)))
         return self._must_renew or _now() - self._renewed >= pause
+
+
+if TYPE_CHECKING:
+
+    class AsyncContext(Context):
+        """The type of `ctx` in an `async def` handler, which awaits its calls and votes."""
+
+        @overload  # type: ignore[override]
+        def call(
+            self, name: str, task: TaskDefinition[_Payload, _Returned], payload: _Given[_Payload], **fields: Any
+        ) -> Coroutine[Any, Any, _Returned]: ...
+
+        @overload
+        def call(self, name: str, task: str, payload: Any = None, **fields: Any) -> Coroutine[Any, Any, Any]: ...
+
+        def call(self, name: str, task: Any, payload: Any = None, **fields: Any) -> Any: ...
+
+        async def vote(  # type: ignore[override]
+            self,
+            name: str,
+            *,
+            subject: str,
+            kind: str = "decision",
+            payload: Any = "",
+            options: Sequence[str] = ("approve", "reject"),
+            min_support: int | None = None,
+            open_for: float | str | timedelta | None = None,
+            valid_ms: int | None = None,
+            genesis: str | None = None,
+            chain: str | None = None,
+        ) -> VoteDecision: ...
+
+else:
+    AsyncContext = Context

@@ -44,6 +44,15 @@ class Fatal(Exception):
     """
 
 
+class TaskFailedError(Fatal):
+    """Raised for a call whose task has not succeeded. `task` is its id, and `state` dead, cancelled or expired."""
+
+    def __init__(self, message: str, task: str = "", state: str = "dead") -> None:
+        super().__init__(message)
+        self.task = task
+        self.state = state
+
+
 class Retry(Exception):
     """Raised by a handler to fail this attempt. Any other exception does the same, and is logged with its traceback."""
 

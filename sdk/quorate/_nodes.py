@@ -12,7 +12,7 @@ import threading
 from collections.abc import Sequence
 from errno import EHOSTUNREACH
 from functools import partial
-from typing import Any, Callable
+from typing import Any, Callable, TypeVar
 from urllib.parse import SplitResult
 
 from ._encoding import _json_body
@@ -24,6 +24,7 @@ from ._voters import _connection_to, _Voters
 
 _LOCAL_NETWORK = "; macOS may be blocking it: allow Python in System Settings > Privacy & Security > Local Network"
 _MAX_IDLE_CONNECTIONS = 32
+_Answer = TypeVar("_Answer")
 
 
 class _Nodes:
@@ -89,7 +90,48 @@ class _Nodes:
                 self._leave(url)
         return answer
 
-    def _ask_at(self, url: SplitResult, method: str, send: Callable[..., Record], timeout: float) -> Record:
+    def open(self, path: str, headers: dict[str, str], timeout: float) -> http.client.HTTPResponse:
+        """Begins to read a stream at one node. Its connection ends with the response."""
+        url = self._node()
+        begin = partial(self._begin_stream, url, path, {**self._headers, **headers, "Connection": "close"})
+        return self._ask_at(url, "GET", begin, timeout)
+
+    def move_on(self) -> None:
+        """The next request goes to another node."""
+        self._leave(self._node())
+
+    def of_cell(self, endpoints: Sequence[str]) -> _Nodes:
+        """The nodes of another cell, with the same token. None without TLS gets a token that was meant for TLS."""
+        is_secure = all(url.scheme == "https" for url in self._urls)
+        usable = [url for url in endpoints if url.startswith("https:") or not is_secure]
+        if not usable:
+            raise QuorateError("wrong_cell", "no node of that cell has TLS", 421)
+        other = _Nodes(usable, None, self._tls, None, False)
+        # An operator's token is for one node.
+        is_operator = self._headers.get("Authorization", "").startswith("Bearer qo_")
+        other._headers = {} if is_operator else self._headers
+        return other
+
+    def _begin_stream(
+        self, url: SplitResult, path: str, headers: dict[str, str], timeout: float, is_new: bool
+    ) -> http.client.HTTPResponse:
+        connection = _connection_to(url, self._tls, _ANSWER)
+        try:
+            self._connect(url, connection, needs_proof=url not in self._given)
+            connection.sock.settimeout(timeout)
+            connection.request("GET", url.path.rstrip("/") + path, None, headers)
+            response = connection.getresponse()
+            if response.status == 200:
+                return response
+            text = response.read()
+        except (OSError, http.client.HTTPException) as error:
+            connection.close()
+            raise QuorateError("unavailable", f"no answer from {url.geturl()}: {error}") from error
+        connection.close()
+        _answer_of(response, text, "unavailable")
+        raise QuorateError("unavailable", f"{url.geturl()} answers with no stream", response.status)
+
+    def _ask_at(self, url: SplitResult, method: str, send: Callable[..., _Answer], timeout: float) -> _Answer:
         try:
             try:
                 # This client never repeats a DELETE, so it doesn't risk a connection that the node has closed.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 _MAX_OUTPUT_BYTES = 64 * 1024
 _MAX_OUTPUT_HEAD_BYTES = 4 * 1024 * 1024
+_LAST_WORDS_BYTES = 256
 
 
 class _Output:
@@ -12,6 +13,8 @@ class _Output:
     def __init__(self) -> None:
         self._head, self._head_offset = bytearray(), 0
         self._tail, self._end = bytearray(), 0
+        # The end of all output so far.
+        self._last_words = bytearray()
 
     def __bool__(self) -> bool:
         return bool(self._head or self._tail)
@@ -25,6 +28,8 @@ class _Output:
         offset = self._end - len(self._tail)
         self._tail += data
         self._end += len(data)
+        self._last_words += data
+        del self._last_words[: _character_at(self._last_words, len(self._last_words) - _LAST_WORDS_BYTES)]
         excess = _character_at(self._tail, len(self._tail) - _MAX_OUTPUT_BYTES)
         if not self._head:
             self._head_offset = offset
@@ -41,6 +46,10 @@ class _Output:
         del self._head[: max(0, offset - self._head_offset)]
         del self._tail[: max(0, offset - self._end + len(self._tail))]
         self._head_offset = max(self._head_offset, offset)
+
+    def repeat_last_words(self) -> None:
+        """If the node that took them has crashed, they tell another one how much output readers lack."""
+        self._tail = self._tail or self._last_words[:]
 
     def drop_head(self) -> None:
         self._head.clear()

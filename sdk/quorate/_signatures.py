@@ -1,4 +1,4 @@
-"""Checks the signature on a list of members."""
+"""Checks the signatures of nodes, such as that on a list of members."""
 
 from __future__ import annotations
 
@@ -43,11 +43,17 @@ def _multiple(factor: int, point: tuple[int, ...]) -> tuple[int, ...]:
     return result
 
 
+def _key_in(node: str) -> bytes:
+    """A node's id is a prefix and its public key, in base 58."""
+    number: int = sum(_BASE58.index(digit) * 58**place for place, digit in enumerate(reversed(node)))
+    return (number & ((1 << 256) - 1)).to_bytes(32, "big")
+
+
 def _is_signed_by(node: str, message: bytes, signature: bytes) -> bool:
-    """A node's id is a prefix and its public key, in base 58. Raises ValueError for a malformed id or signature."""
+    """Raises ValueError for a malformed id or signature."""
     if len(node) != 52 or len(signature) != 64:
         return False
-    key = sum(_BASE58.index(digit) * 58**place for place, digit in enumerate(reversed(node))).to_bytes(39, "big")[-32:]
+    key = _key_in(node)
     factor = int.from_bytes(signature[32:], "little")
     digest = int.from_bytes(hashlib.sha512(signature[:32] + key + message).digest(), "little")
     p = _multiple(factor, _point_in(b"\x58" + 31 * b"\x66"))

@@ -1,9 +1,9 @@
-"""The answers whose fields a type checker knows: keys, their changes, locks and agents."""
+"""The answers whose fields a type checker knows."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 from ._records import Record
 
@@ -114,3 +114,44 @@ class AgentRecord(_TypedRecord):
 def _lock_of(answer: Mapping[str, Any]) -> LockRecord:
     holders = [LockHolderRecord(each) for each in answer["holders"]]
     return LockRecord(answer, holders=holders, waiters=[LockWaiterRecord(each) for each in answer["waiters"]])
+
+
+class TaskUpdate(_TypedRecord):
+    """News of one task of a family. Only a descendant has `parent` and `name`, which is that of its call."""
+
+    task: str
+    type: str
+    kind: Literal["state", "progress", "output", "gap"]
+    parent: str
+    name: str
+    # Of a `state`. The last three are optional.
+    state: str
+    index: int
+    agent: str
+    reason: str
+    last: bool
+    # Of a `progress`. `note` is optional.
+    progress: float
+    note: str
+    # Of an `output`.
+    text: str
+    # Of a `gap`, if the amount is known.
+    bytes: int
+
+
+class Message(_TypedRecord):
+    """A stored message. Its sender is `message["from"]`, because `from` is a keyword. `task` is optional."""
+
+    number: int
+    text: str
+    at: str
+    task: str
+
+
+class VoteDecision(_TypedRecord):
+    """The end of a vote. `outcome` is the option that won, or else "split" or "expired"."""
+
+    id: str
+    state: Literal["decided", "no_consensus"]
+    outcome: str
+    certificate: dict[str, Any]

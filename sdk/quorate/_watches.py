@@ -18,9 +18,11 @@ from ._feeds import _Change, _Feed, _key_feed, _lock_feed, _Proof, _Reader
 from ._locks import _lock_path
 from ._nodes import _Nodes
 from ._prefix_feeds import _prefix_feeds, _whole_feeds
+from ._records import Record
 from ._reports import _log
+from ._streams import _event_feeds, _update_feed
 from ._timing import _SLICE, _now_with_sleep
-from ._typed_records import KeyRecord, LockRecord
+from ._typed_records import KeyRecord, LockRecord, TaskUpdate
 
 _STALE_AFTER = 10.0
 # A stale watch needs proofs that are younger than this. Otherwise it could be stale again a moment later.
@@ -51,15 +53,17 @@ class _Watch(Generic[_Change]):
         self._on_stale, self._on_current = on_stale, on_current
         self._reader, self._open_feeds = _Reader(nodes), open_feeds
         # Items with the number of their feed. The feeds wait for a slow program.
-        self._items: queue.Queue[tuple[int, Iterable[_Change] | _Proof | Exception]] = queue.Queue(1)
+        self._items: queue.Queue[tuple[int, Iterable[_Change] | _Proof | Exception | None]] = queue.Queue(1)
         self._waited = 0.0
         # The value of `_waited` at each feed's last proof.
         self._proven = [0.0]
         self._is_stale = False
+        # Only the feed of a task's updates ends.
+        self._has_ended = False
 
     def changes(self, stop: threading.Event | None) -> Generator[_Change, None, None]:
         with self._reading():
-            while stop is None or not stop.is_set():
+            while not self._has_ended and (stop is None or not stop.is_set()):
                 taken = self._take()
                 self._tell()
                 for change in taken:
@@ -71,7 +75,7 @@ class _Watch(Generic[_Change]):
         thread = ThreadPoolExecutor(1, "quorate")
         with self._reading(), contextlib.ExitStack() as ending:
             ending.callback(thread.shutdown, wait=False)
-            while True:
+            while not self._has_ended:
                 taken = await asyncio.get_running_loop().run_in_executor(thread, self._take)
                 if inspect.isawaitable(told := self._tell()):
                     await told
@@ -100,10 +104,11 @@ class _Watch(Generic[_Change]):
             for item in feed:
                 if not self._offer(number, item):
                     return
+            self._offer(number, None)
         except Exception as error:
             self._offer(number, error)
 
-    def _offer(self, number: int, item: Iterable[_Change] | _Proof | Exception) -> bool:
+    def _offer(self, number: int, item: Iterable[_Change] | _Proof | Exception | None) -> bool:
         """False if the watch has ended."""
         while not self._reader.ended.is_set():
             with contextlib.suppress(queue.Full):
@@ -125,7 +130,8 @@ class _Watch(Generic[_Change]):
         if isinstance(item, _Proof):
             self._proven[number] = max(self._proven[number], self._waited - item.age)
             return []
-        return list(item)
+        self._has_ended = item is None
+        return list(item or ())
 
     def _tell(self) -> object:
         is_stale = self._waited - min(self._proven) >= (_CURRENT_WITHIN if self._is_stale else _STALE_AFTER)
@@ -159,3 +165,18 @@ def _lock_watch(
 ) -> _Watch[LockRecord]:
     path = _lock_path(name)
     return _Watch(nodes, name, lambda reader: [_lock_feed(reader, path)], on_stale, on_current)
+
+
+def _family_watch(nodes: _Nodes, id: str) -> _Watch[TaskUpdate]:
+    """An update is never out of date, so an outage needs no warning."""
+    return _Watch(nodes, id, lambda reader: [_update_feed(reader, id)], lambda: None, None)
+
+
+def _event_watch(
+    nodes: _Nodes,
+    kinds: Sequence[str],
+    after: int | Sequence[int],
+    on_stale: _Listener | None,
+    on_current: _Listener | None,
+) -> _Watch[Record]:
+    return _Watch(nodes, "events", lambda reader: _event_feeds(reader, kinds, after), on_stale, on_current)

@@ -15,25 +15,28 @@ import threading
 import time
 import uuid
 from collections import deque
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Iterator, Mapping, Sequence
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 from contextvars import copy_context
 from datetime import timedelta
 from functools import partial
-from typing import Any, Callable, TypeVar
+from typing import Any, Callable, TypeVar, Union, overload
 from urllib.parse import urlencode
 
 from ._agent_values import _AgentValues
-from ._concurrency import _for_caller, _start
-from ._context import Context
+from ._concurrency import _for_caller, _start, _without_exit
+from ._context import AsyncContext, Context
+from ._definitions import Task, TaskDefinition, _Payload, _Returned
 from ._encoding import _path, _text
 from ._errors import Paused, QuorateError
-from ._handlers import Handler, _until_stopped, _with_checked_payload
+from ._handlers import Handler, _until_stopped, _with_checked_payload, _with_definition
+from ._messages import _MessageReader
 from ._nodes import _Nodes
 from ._patience import _TTL_MS, _hold_ms_of
 from ._records import Record, _fields
 from ._reports import _log, _logged_report_of
 from ._timing import _ANSWER, _LOOK, _MIN_PAUSE, _PATIENCE, _POLL, _REPORT, _now, _pause
+from ._typed_records import Message
 
 _BUILT_IN_CAPABILITIES = ("quorate.steps", "quorate.prompts", "quorate.fields", "quorate.no-broadcasts")
 _MAX_CAPABILITIES = 64
@@ -41,7 +44,12 @@ _MAX_CAPABILITIES = 64
 _LEAVE = 4.0
 # Time in which one signal may arrive twice: from the terminal, and passed on by a program that has started this one.
 _ECHO = 0.3
-_H = TypeVar("_H", bound=Handler)
+_H = TypeVar("_H", bound=Union[Handler, Callable[[Record, AsyncContext], Awaitable[Any]]])
+_MessageHandler = TypeVar("_MessageHandler", bound=Callable[[Message], object])
+_TypedHandler = Union[
+    Callable[[Task[_Payload], Context], Union[_Returned, Awaitable[_Returned]]],
+    Callable[[Task[_Payload], AsyncContext], Awaitable[_Returned]],
+]
 
 
 class Worker:
@@ -80,6 +88,8 @@ class Worker:
         self._registration.update(_fields(labels=None if labels is None else dict(labels)))
         self._registration.update(_fields(hold_ms=_hold_ms_of(patience, self._registration)))
         self._handlers: dict[str, Handler] = {}
+        self._message_handler: Callable[[Message], object] | None = None
+        self._messages = _MessageReader(self._nodes, self.name, lambda: self._is_stopping)
         self._values = _AgentValues()
         self._generation, self._interval = 0, 1.0
         # By fence, because a task may come again while its earlier attempt is still ending.
@@ -91,22 +101,46 @@ class Worker:
         self._drain_ends = self._grace_ends = self._signalled = math.inf
         self._error: Exception | None = None
 
-    def on(self, type: str, *, payload: Callable[[Any], Any] | None = None) -> Callable[[_H], _H]:
-        """Makes a function the handler of a type of tasks, or with "*" of all others. It returns the result.
+    @overload
+    def on(self, type: str, *, payload: Callable[[Any], Any] | None = None) -> Callable[[_H], _H]: ...
 
-        `payload` checks a payload and returns what the handler gets, like `Order.model_validate` of Pydantic. If it
-        raises an exception, the task is dead.
+    @overload
+    def on(
+        self, type: TaskDefinition[_Payload, _Returned]
+    ) -> Callable[[_TypedHandler[_Payload, _Returned]], Callable[..., Any]]: ...
+
+    def on(
+        self, type: str | TaskDefinition[Any, Any], *, payload: Callable[[Any], Any] | None = None
+    ) -> Callable[[Any], Any]:
+        """Makes a function the handler of a definition, of a type of tasks, or with "*" of all others.
+
+        The handler returns the result. `payload` checks a payload and returns what the handler gets, like
+        `Order.model_validate` of Pydantic. If that check or a definition's fails, the task is dead.
         """
-        if not isinstance(type, str):
+        if not isinstance(type, (str, TaskDefinition)):
             raise TypeError('name the type of the tasks: @worker.on("review")')
-        if payload is not None and not callable(payload):
-            raise TypeError("payload must be a function that checks a payload, and returns it")
+        if payload is not None and not (callable(payload) and isinstance(type, str)):
+            raise TypeError("payload must be a function that checks a payload, and returns it; a definition needs none")
 
-        def add(handler: _H) -> _H:
-            self._handlers[type] = handler if payload is None else partial(_with_checked_payload, payload, handler)
+        def add(handler: Handler) -> Handler:
+            if isinstance(type, TaskDefinition):
+                self._handlers[type.type] = partial(_with_definition, type, handler)
+            else:
+                self._handlers[type] = handler if payload is None else partial(_with_checked_payload, payload, handler)
             return handler
 
         return add
+
+    def on_message(self, handler: _MessageHandler) -> _MessageHandler:
+        """Makes a function the handler of the agent's stored messages. Call it before `run`.
+
+        The handler gets them one at a time and in order. A message is marked as read when the handler has returned. If
+        the handler raises an exception or the process dies, the message comes again.
+        """
+        if not callable(handler) or self._has_run:
+            raise TypeError("put @worker.on_message above a function, before the worker runs")
+        self._message_handler = handler
+        return handler
 
     def publish(self, values: Mapping[str, str | None]) -> None:
         """Publishes small values of the agent by gossip, such as `{"gpu": "free"}`. None removes one.
@@ -158,13 +192,16 @@ class Worker:
                 signal.signal(number, defaults[number])  # type: ignore[arg-type]
 
     def _work(self, grace: float) -> None:
-        if self._has_run or not self._handlers:
+        if self._has_run or not (self._handlers or self._message_handler):
             raise RuntimeError("a worker runs once" if self._has_run else 'add a handler first: @worker.on("TYPE")')
         self._has_run = True
         self._register()
         if self._generation == 0:
             return
-        for loop in (self._beat, self._claim, partial(self._values.keep_sending, self._send_values)):
+        loops: list[Callable[[], None]] = [self._beat, partial(self._values.keep_sending, self._send_values)]
+        loops += [self._claim] if self._handlers else []
+        loops += [partial(self._messages.read, self._handle_message)] if self._message_handler else []
+        for loop in loops:
             _start(self._guarded, loop)
         try:
             while not self._is_stopping:
@@ -191,7 +228,7 @@ class Worker:
         self._is_stopping = True
         self._grace_ends = min(self._grace_ends, _now() + grace)
         self._try("POST", "/drain", {"generation": self._generation})
-        while self._held and (looked := _now()) < self._grace_ends:
+        while (self._held or self._messages.is_handling) and (looked := _now()) < self._grace_ends:
             time.sleep(_LOOK)
             if _now() - looked >= _MIN_PAUSE:
                 self._grace_ends += _now() - looked
@@ -336,8 +373,8 @@ class Worker:
 
         def handle() -> None:
             outcome.append(self._handle(ctx))
-            # Steps in other threads are saved before a wait.
-            while ctx._steps.report and not ctx.cancelled:
+            ctx._steps.end_replay()
+            while ctx._steps.is_finishing and not ctx.cancelled:
                 time.sleep(_LOOK)
             ctx._has_returned = True
 
@@ -397,6 +434,10 @@ class Worker:
                 ctx._stop("released")
             _for_caller(ctx._steps.after_error(error))
             return ctx._steps.report or _logged_report_of(error, ctx)
+
+    def _handle_message(self, message: Message) -> None:
+        if self._message_handler and inspect.isawaitable(returned := self._message_handler(message)):
+            self._await(_without_exit(returned))
 
     def _with_result(self, before: dict[str, Any], ctx: Context) -> dict[str, Any]:
         """Reads the result of a predecessor if it didn't fit into the claim."""

@@ -677,10 +677,14 @@ def test_no_task_is_lost_or_done_twice_when_the_leader_is_killed():
     for worker in workers:
         worker.on("square")(square)
     with running(workers[0]), running(workers[1]), Client(endpoints, timeout=40) as own:
+        follower = own.follow(own.submit("unsquared", id="unsquared").id)
+        states = [next(follower).state]
         with own.lock("squares") as lock:
             ids = [own.submit("square", n, lease_ms=6000).id for n in range(40)]
             tasks = [own.wait(id) for id in ids]
             own.put("squares", "done", if_held=lock)
+        own.cancel("unsquared")
+        equal([*states, *(update.state for update in follower)], ["pending", "cancelled"])
     equal([task.get("result") for task in tasks], [n**2 for n in range(40)])
     equal(sorted(runs), [(task.payload, task.fence) for task in tasks])
     equal(len(client.request("GET", "/v1/tasks", type="square", limit=1000)["items"]), 40)

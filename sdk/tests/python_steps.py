@@ -148,9 +148,6 @@ def test_only_a_Fatal_of_a_step_is_saved_and_a_retry_from_it_has_a_new_key() -> 
 
 
 def test_a_misuse_of_steps_kills_the_task_at_once() -> None:
-    async def two_waits(ctx: Context) -> None:
-        await asyncio.gather(ctx.sleep("a", 1), ctx.wait_for("b"))
-
     misuses: dict[str, Callable[[Context], Any]] = {
         "step a occurs twice": lambda ctx: [ctx.step("a", time.time) for _ in "12"],
         "must be one line": lambda ctx: ctx.step("a\nb", time.time),
@@ -162,7 +159,6 @@ def test_a_misuse_of_steps_kills_the_task_at_once() -> None:
         "its time is 'soon'": lambda ctx: ctx.sleep("a", "soon"),
         "no spawn has that name": lambda ctx: ctx.join("a", "b"),
         "tasks.0.type": lambda ctx: ctx.spawn("a", [{}]),
-        "the waits a and b are open at once": two_waits,
     }
     worker = Worker(name="misusing")
     worker.on("misusing")(lambda task, ctx: misuses[task.payload](ctx))

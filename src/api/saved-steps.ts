@@ -32,7 +32,7 @@ export function taskHeldBy(node: Reader, { task: id, fence }: Holding): Task {
 
 /** The steps after the first `from`, as many as suit one reply of a stream. The first page has the other parts. */
 export function stepsPage(node: Reader, task: Task, from: number): LargeValue {
-  const { steps, checkpoint, retries: all, waits: open } = logbookOf(task);
+  const { steps, checkpoint, retries: all, waits: open, pausedAfter } = logbookOf(task);
   const saved = from === 0 ? checkpoint?.value : undefined;
   const retries = from === 0 ? all.map(({ name, attempts }) => ({ name, attempts })) : [];
   const waits = from === 0 ? open.map(({ name, kind }) => ({ name, kind })) : [];
@@ -43,7 +43,7 @@ export function stepsPage(node: Reader, task: Task, from: number): LargeValue {
     length += stepLength({ name, value, error, note });
     if (length > stepLimits.valueLength) break;
   }
-  return [{ items, saved, retries, waits, total: steps.length }, length];
+  return [{ items, saved, retries, waits, pausedAfter, total: steps.length }, length];
 }
 
 /** The answer of `GET steps`, without the first `from` steps. */
@@ -52,7 +52,7 @@ export const wholeStepsView = (node: Reader, task: Task, from = 0): z.infer<type
 
 const iso = (ts: number): string => new Date(ts).toISOString();
 
-export function stepsView({ steps, checkpoint, waits, inbox, children, ends, retries }: Logbook): z.infer<typeof stepsAnswer> {
+export function stepsView({ steps, checkpoint, waits, pausedAfter, inbox, children, ends, retries }: Logbook): z.infer<typeof stepsAnswer> {
   const states = new Map(ends.map(({ id, state }) => [id, state]));
   const open = waits.map(({ name, kind, names, startedTs, untilTs }) => ({
     name,
@@ -72,6 +72,7 @@ export function stepsView({ steps, checkpoint, waits, inbox, children, ends, ret
     saved: checkpoint && shownJson(checkpoint.value),
     wait: open[0],
     waits: open.length === 0 ? undefined : open,
+    pausedAfter,
     signals: inbox.map(({ name, value, ts }) => ({ name, value: shownJson(value), sentAt: iso(ts) })),
     children: children.map(({ id, spawn }) => ({ id, spawn, ended: states.get(id) })),
   };

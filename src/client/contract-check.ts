@@ -92,7 +92,7 @@ export type CheckedAnswers = [
     '.approvalPayload' | '.assignedAt' | '.behind' | '.blocks' | '.checkpoint' | '.failedBefore' | '.position' | '.retriedIndex'
   >,
   Agree<Drift<Answer<typeof taskChangeAnswer>, TaskAnswer>, '.created'>,
-  Agree<Drift<Answer<typeof stepsAnswer>, TaskSteps>, '.gaps'>,
+  Agree<Drift<Answer<typeof stepsAnswer>, TaskSteps>, '.gaps' | '.pausedAfter'>,
   Agree<Drift<Answer<typeof outputAnswer>, TaskOutput>>,
   Agree<Drift<Answer<typeof updateAnswer>, TaskUpdate>>,
   Agree<Drift<Answer<typeof taskHeartbeatAnswer>, TaskHeartbeatAnswer>>,

@@ -102,6 +102,8 @@ export interface Logbook {
   readonly waits: readonly OpenWait[];
   /** True while the task is blocked until one of its waits ends. */
   readonly isSuspended: boolean;
+  /** The steps that its handler had read at its last `SuspendTask`. A replay writes no output up to there. */
+  readonly pausedAfter: number | undefined;
   readonly checkpoint: SavedCheckpoint | undefined;
   /** How often `retry --from` has forgotten steps. */
   readonly rewinds: number;
@@ -120,6 +122,7 @@ export const emptyLogbook: Logbook = {
   cleanUps: [],
   waits: [],
   isSuspended: false,
+  pausedAfter: undefined,
   checkpoint: undefined,
   rewinds: 0,
   length: 0,
@@ -127,7 +130,10 @@ export const emptyLogbook: Logbook = {
 };
 
 export function amended(before: Logbook, changes: Partial<Omit<Logbook, 'length' | 'dueTs'>>): Logbook {
-  const { steps, inbox, children, ends, retries, cleanUps, waits, isSuspended, checkpoint, rewinds } = { ...before, ...changes };
+  const { steps, inbox, children, ends, retries, cleanUps, waits, isSuspended, pausedAfter, checkpoint, rewinds } = {
+    ...before,
+    ...changes,
+  };
   let length = checkpoint?.value.length ?? 0;
   for (const wait of waits) length += waitLength(wait);
   for (const step of steps) length += stepLength(step);
@@ -136,7 +142,21 @@ export function amended(before: Logbook, changes: Partial<Omit<Logbook, 'length'
   for (const end of ends) length += endLength(end);
   for (const { name, error } of retries) length += name.length + error.length;
   for (const { step, submission } of cleanUps) length += step.length + submission.length;
-  return { steps, inbox, children, ends, retries, cleanUps, waits, isSuspended, checkpoint, rewinds, length, dueTs: dueTsOf(waits) };
+  return {
+    steps,
+    inbox,
+    children,
+    ends,
+    retries,
+    cleanUps,
+    waits,
+    isSuspended,
+    pausedAfter,
+    checkpoint,
+    rewinds,
+    length,
+    dueTs: dueTsOf(waits),
+  };
 }
 
 /** Like `amended`, but it measures only the new entry. A thousand children may end one after the other. */
@@ -162,7 +182,7 @@ export function withWaitEnded(before: Logbook, wait: OpenWait, { value, error, s
   };
 }
 
-export const withoutWaits = (logbook: Logbook): Logbook => amended(logbook, { waits: [], isSuspended: false });
+export const withoutWaits = (logbook: Logbook): Logbook => amended(logbook, { waits: [], isSuspended: false, pausedAfter: undefined });
 
 const dueTsOf = (waits: readonly OpenWait[]): number => waits.reduce((least, { untilTs = Infinity }) => Math.min(least, untilTs), Infinity);
 const waitLength = ({ name, names }: OpenWait): number => names.reduce((sum, { length }) => sum + length, name.length);
@@ -184,7 +204,14 @@ export function rewound(logbook: Logbook, count: number): Logbook {
   const ids = new Set(children.map(({ id }) => id));
   const checkpoint = (logbook.checkpoint?.steps ?? 0) <= count ? logbook.checkpoint : undefined;
   const cleanUps = logbook.cleanUps.filter(({ step }) => names.has(step));
-  return amended(logbook, { steps, children, cleanUps, ends: logbook.ends.filter(({ id }) => ids.has(id)), checkpoint });
+  return amended(logbook, {
+    steps,
+    children,
+    cleanUps,
+    ends: logbook.ends.filter(({ id }) => ids.has(id)),
+    checkpoint,
+    pausedAfter: undefined,
+  });
 }
 
 type Ordered = Pick<SavedStep, 'seen' | 'startedTs' | 'endedTs'> & { readonly error?: string | undefined };

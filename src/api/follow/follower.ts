@@ -35,8 +35,8 @@ const pollMs = 200;
 /** The least pause between two rounds. It grows with the runs that are read, so that a follower keeps no node busy. */
 const minPauseMs = 20;
 const pausePerRunMs = 4;
-/** A silent stream gets a comment so often, which keeps proxies from closing it. */
-const keepAliveMs = 10_000;
+/** A stream gets a comment so often, by which a follower tells a quiet family from a frozen node. */
+const keepAliveMs = 2000;
 /** Runs whose output is read at once, because each read waits for all other nodes. */
 const readsAhead = 8;
 const progressHashes = 36 ** 4;

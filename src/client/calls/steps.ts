@@ -61,6 +61,8 @@ export interface LoadedSteps {
   /** The failed attempts of the steps that are not saved yet. */
   readonly retries?: readonly { readonly name: string; readonly attempts: number }[] | undefined;
   readonly waits?: readonly Pick<OpenWait, 'name' | 'kind'>[] | undefined;
+  /** The number of steps that the handler had read when it was last suspended. */
+  readonly pausedAfter?: number | null | undefined;
   /** JSON text of the checkpoint. */
   readonly saved?: string | null | undefined;
 }
@@ -121,7 +123,7 @@ async function readSteps(via: Requester, held: Held, kind: 'steps' | 'tail', fro
   const first = await pageFrom(from);
   const items = [...first.items];
   while (from + items.length < first.total) items.push(...(await pageFrom(from + items.length)).items);
-  return { items: await withOmitted(via, held, items, signal), saved: first.saved, retries: first.retries, waits: first.waits };
+  return { ...first, items: await withOmitted(via, held, items, signal) };
 }
 
 /** The calls behind the steps of a handler. Each may be repeated. */

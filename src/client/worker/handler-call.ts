@@ -65,6 +65,15 @@ export class HandlerCall {
     return this.#input.is === 'fetched' ? this.#input.loaded : noSteps;
   }
 
+  output(text: string): void {
+    if (this.#input.is === 'fetched') this.steps.output(text);
+    else this.#attempt.news.write(text);
+  }
+
+  keepAllOutput(): void {
+    if (this.#input.is === 'fetched') this.steps.endReplay();
+  }
+
   noteModel(name: string): void {
     this.#attempt.news.model = name;
   }
@@ -197,6 +206,12 @@ export function leaseWatchOf(context: object): LeaseWatch | undefined {
   return call && ((onTime) => call.watchLease(onTime));
 }
 
+/** Lets a replay write all its output. A process prints through a pipe, which doesn't tell the step of a text. */
+export function keepAllOutput(context: object): void {
+  const call: HandlerCall | undefined = Reflect.get(context, callKey);
+  call?.keepAllOutput();
+}
+
 /** Names the model whose answer the handler returns. */
 export function reportModel(context: object, model: string): void {
   const call: HandlerCall | undefined = Reflect.get(context, callKey);
@@ -251,7 +266,7 @@ class HandlerContext implements TaskContext {
     this.deadlineMs = task.deadlineMs ?? undefined;
     this.attemptTimeoutMs = task.attemptTimeoutMs ?? undefined;
     this.progress = (fraction, note) => news.setProgress(fraction, note);
-    this.output = (text) => news.write(text);
+    this.output = (text) => call.output(text);
     this.attach = (name, content) => call.attach(name, content);
     this.step = (name, run, options) => excused(call.steps.step(name, run, options));
     this.save = (value, options) =>

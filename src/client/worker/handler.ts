@@ -59,7 +59,10 @@ export interface TaskContext extends StepContext {
    * them after a second or so, in memory only.
    */
   progress(fraction: number, note?: string): void;
-  /** Adds to the attempt's output. The history keeps its first 4 MiB and its last 64 KiB. */
+  /**
+   * Adds to the attempt's output. The history keeps its first 4 MiB and its last 64 KiB. A replay doesn't repeat what
+   * earlier runs have written outside their steps.
+   */
   output(text: string): void;
   /**
    * Keeps a file of up to 8 MiB with this attempt, and resolves once it is durable. Text is written as UTF-8.

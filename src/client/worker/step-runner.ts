@@ -13,6 +13,7 @@ import { FatalTaskError, TaskFailedError, WorkerUnavailableError } from './handl
 import { LogbookCopy, type PlacedStep } from './logbook-copy.ts';
 import { outcomeOfThrown, shortenedText } from './outcome.ts';
 import { asWorker } from './own-work.ts';
+import { ReplayedOutput } from './replayed-output.ts';
 import { RunEnding, type RunParts } from './run-ending.ts';
 import type { AfterJson, ChildOutcome, ReceivedSignal, StepOptions, StepRun, WaitTime } from './step-context.ts';
 import { errorDetailsOf, fatalIfInvalid, fatalIfThrown, savedError } from './step-errors.ts';
@@ -48,6 +49,7 @@ export class StepRunner {
   readonly #order: StepOrder;
   readonly #writer: StepWriter;
   readonly #ending: RunEnding;
+  readonly #replayed: ReplayedOutput;
   /** The names that this run has used. */
   readonly #names = new Set<string>();
   /** Made for the first wait. */
@@ -62,6 +64,17 @@ export class StepRunner {
     this.#order = new StepOrder(parts.client.surroundings, () => this.#stepWaits?.onHanding());
     this.#writer = new StepWriter(parts, this.#logbook, (steps) => this.#stepWaits?.onRead(steps));
     this.#ending = new RunEnding(parts, this.#order);
+    this.#replayed = new ReplayedOutput(loaded, (text) => parts.attempt.news.write(text));
+  }
+
+  /** From now on, all output is written. */
+  endReplay(): void {
+    this.#replayed.end();
+  }
+
+  output(text: string): void {
+    if (this.#enclosingStep() === undefined) this.#replayed.write(text);
+    else this.#parts.attempt.news.write(text);
   }
 
   /** True while a write waits for the cluster. */
@@ -76,6 +89,7 @@ export class StepRunner {
   /** Resolves to the checkpoint as JSON returns it. */
   async save(value: unknown, stay: boolean): Promise<unknown> {
     const seq = ++this.#checkpoints;
+    this.#replayed.end();
     const write = async (): Promise<string> => {
       const text = fatalIfThrown('the checkpoint', () => jsonOf('value', value, stepLimits.valueLength));
       await this.#writer.write('the checkpoint', { op: 'SaveCheckpoint', value: text, seq, stay });
@@ -183,12 +197,14 @@ export class StepRunner {
 
   /** Resolves once the handler's result may be reported: after the writes that it has not awaited. */
   onReturned(): Promise<void> | undefined {
+    this.#replayed.end();
     this.#ending.onReturned();
     return this.#writer.untilSaved();
   }
 
   /** Resolves once the handler's error may be reported. */
   onThrown(thrown: unknown): Promise<void> {
+    this.#replayed.end();
     return this.#ending.onThrown(thrown, this.#logbook.hasFailedStep);
   }
 
@@ -211,6 +227,7 @@ export class StepRunner {
     if ('is' in step) return await this.#ending.end(step);
     const value = read?.(step);
     await this.#order.turnOf(step.position, value);
+    this.#replayed.onOutcome(step.position);
     if (value !== undefined) return await value;
     if (typeof step.error === 'string') throw savedError(step.error, step.value);
     return JSON.parse(step.value);
@@ -221,6 +238,7 @@ export class StepRunner {
     if (!isStepName(name)) throw new FatalTaskError(`the name of a step must be ${stepNameRule}: ${JSON.stringify(name)}`);
     if (this.#names.has(name)) throw new FatalTaskError(`step ${name} occurs twice in one run; in a loop, add a number to its name`);
     this.#names.add(name);
+    this.#replayed.onCall(name);
     const saved = this.#logbook.stepNamed(name);
     const savedKind = saved?.kind ?? this.#logbook.openWaits.get(name) ?? kind;
     if (savedKind === kind) return saved;
@@ -315,6 +333,7 @@ export class StepRunner {
       order: this.#order,
       writer: this.#writer,
       ending: this.#ending,
+      onSuspended: () => this.#replayed.onSuspended(),
     });
     return this.#stepWaits;
   }

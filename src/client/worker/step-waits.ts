@@ -27,6 +27,7 @@ export interface WaitParts extends RunParts {
   readonly order: StepOrder;
   readonly writer: StepWriter;
   readonly ending: RunEnding;
+  readonly onSuspended: () => void;
 }
 
 /** How long work outside steps keeps a task with open waits at its worker. A promise may be left unsettled for good. */
@@ -192,6 +193,7 @@ export class StepWaits {
 
   #suspend(suspension: Suspension): void {
     const name = [...this.#awaited.keys()].at(-1) ?? '';
+    this.#parts.onSuspended();
     this.#parts.ending.pause({ is: 'wait', name, suspension });
   }
 

@@ -35,6 +35,7 @@ export const stepsAnswer = named(
     saved: z.unknown().optional().describe('its checkpoint'),
     wait: openWait.optional().describe('the first of `waits`'),
     waits: z.array(openWait).optional().describe('its open waits, the oldest first'),
+    pausedAfter: z.int().optional().describe('the steps that its handler had read when it was last suspended'),
     signals: z.array(z.object({ name: text, value: z.unknown(), sentAt: date })).describe('those that no wait has taken'),
     children: z.array(z.object({ id: text, spawn: text, ended: text.optional().describe('the state of its first end') })),
     gaps,

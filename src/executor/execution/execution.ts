@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { type TaskContext, type TaskHandler, type WorkerTask, WorkerUnavailableError } from '../../client/index.ts';
+import { keepAllOutput } from '../../client/worker/handler-call.ts';
 import { anySignal } from '../../core/any-signal.ts';
 import type { Environment } from '../../core/environment.ts';
 import { messageOf } from '../../core/errors.ts';
@@ -51,6 +52,7 @@ async function execute(
   paused: AbortSignal,
 ): Promise<unknown> {
   const { signal } = context;
+  keepAllOutput(context);
   const say = (text: string): void => host.log(`task ${task.id}  attempt ${context.attempt}  ${text}`);
   const note = (text: string): void => {
     say(text);

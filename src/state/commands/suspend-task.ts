@@ -30,8 +30,9 @@ export const suspendTask = command({
     const logbook = logbookOf(task);
     const hasNews = logbook.steps.length > given.steps;
     if (!hasNews && logbook.waits.length === 0) return refused('invalid_argument', `task ${task.id} has no open wait; open one first`);
-    suspend(context, task, logbook, given.usage);
-    if (hasNews && task.state === 'blocked') wake(context, task, logbook);
+    const paused = amended(logbook, { pausedAfter: given.steps });
+    suspend(context, task, paused, given.usage);
+    if (hasNews && task.state === 'blocked') wake(context, task, paused);
     return taskAccepted(task);
   },
 });

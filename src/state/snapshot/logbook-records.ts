@@ -14,6 +14,7 @@ export function* logbookRecords({
   cleanUps,
   waits,
   isSuspended,
+  pausedAfter,
   checkpoint,
   rewinds,
 }: Logbook): Generator<SnapshotRecord> {
@@ -39,6 +40,7 @@ export function* logbookRecords({
       ...trimmed([wait.seen ?? null]),
     ];
   if (waits.length > 0 && !isSuspended) yield ['logbook', 'awake'];
+  if (pausedAfter !== undefined) yield ['logbook', 'paused', pausedAfter];
   if (checkpoint !== undefined)
     yield ['logbook', 'checkpoint', checkpoint.value, checkpoint.fence, checkpoint.seq, checkpoint.steps, checkpoint.stay];
 }
@@ -58,6 +60,7 @@ export function readLogbook(records: readonly SnapshotRecord[]): Logbook {
     seen: fields.maybe(asNumber),
   }));
   const isSuspended = waits.length > 0 && !records.some((record) => record[1] === 'awake');
+  const [pausedAfter] = all('paused', asNumber);
   const [checkpoint] = all('checkpoint', (fields) => ({
     value: fields.text(),
     fence: fields.number(),
@@ -89,5 +92,5 @@ export function readLogbook(records: readonly SnapshotRecord[]): Logbook {
   const cleanUps = all('cleanup', (fields) => ({ step: fields.text(), submission: fields.text(), isSubmitted: fields.boolean() }));
   // A malformed one must fail here, and not in the `Tick` that submits it.
   for (const { submission } of cleanUps) readSubmissionText(submission);
-  return amended(emptyLogbook, { steps, inbox, children, ends, retries, cleanUps, waits, isSuspended, checkpoint, rewinds });
+  return amended(emptyLogbook, { steps, inbox, children, ends, retries, cleanUps, waits, isSuspended, pausedAfter, checkpoint, rewinds });
 }

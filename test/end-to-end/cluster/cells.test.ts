@@ -268,6 +268,27 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(stdout).to.equal(`old old\n${keys.join('\n')}\n`);
   });
 
+  it('let the client, the command and Python follow a task of the other one', async () => {
+    const id = inCell('followed', 1);
+    await ask(0, 'POST /v1/tasks', { id, type: 'followed', requires: ['no one'] });
+    await ask(0, `DELETE /v1/tasks/${id}`);
+    await using own = createClient({ endpoints: [urls[0] ?? ''], token: admin });
+    const program = [
+      'import sys, quorate',
+      'client = quorate.Client(sys.argv[1], token=sys.argv[2])',
+      'print(*(update.state for update in client.follow(sys.argv[3])))',
+      'print(next(event.cell for event in client.events(["task"]) if event.get("task") == sys.argv[3]))',
+    ];
+    const args = ['-B', '-c', program.join('\n'), urls[0] ?? '', admin, id];
+    const env = { ...process.env, PYTHONPATH: fileURLToPath(new URL('../../../../sdk', import.meta.url)) };
+
+    const { stdout } = await promisify(execFile)(process.env['PYTHON'] ?? 'python3', args, { env });
+
+    expect(stdout).to.equal('pending cancelled\n1\n');
+    expect((await Array.fromAsync(own.tasks.follow(id))).at(-1)).to.include({ state: 'cancelled' });
+    expect((await command('task', 'watch', id)).stdout).to.contain('followed  cancelled');
+  });
+
   it('find a plain agent and its mailbox through any node, and explain that it is in the wrong cell for a task', async () => {
     const [agent, id] = [inCell('plain', 0), inCell('rare', 0)];
     const { generation } = (await ask(1, `PUT /v1/agents/${agent}`, { capabilities: ['rare'], ttlMs: 300_000 })).body;

@@ -247,6 +247,7 @@ describe('end to end: past work in the dashboard', function () {
     await save('wait', { name: 'reply', signals: ['yes'] });
 
     await tab.sees(/Attempt 1 · waiting.*route.*book · spawn.*Hotel · succeeded.*reply · signal.*Step route<img/);
+    await tab.sees(/Children.*book.*code.*succeeded/);
     await tab.check('steps', 'light');
     await tab.page.getByRole('link', { name: 'Hotel' }).click();
     await tab.sees('Parenttrip');

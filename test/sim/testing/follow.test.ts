@@ -160,3 +160,38 @@ describe('worker.onMessage', () => {
       expect((await client.messages.list('reader')).unread).to.equal(0);
     }));
 });
+
+describe('ctx.output outside a step', () => {
+  it('is written once, although the handler is replayed after each wait and each failure', () =>
+    simulate(small, async ({ client, worker }) => {
+      worker().onTask('order', async (_, ctx) => {
+        ctx.output('begins; ');
+        await ctx.step('charge', () => ctx.output('charges; '));
+        if (ctx.attempt === 1) throw new Error('once');
+        ctx.output('naps; ');
+        await ctx.sleep('nap', '1s');
+        const naps = ['3s', '1s', '2s', '2000ms'].map((time) => ctx.sleep(time, time).then(() => ctx.output(`${time}; `)));
+        await Promise.all(naps);
+        ctx.output('ends');
+      });
+      await client.tasks.submit({ id: 'order-1', type: 'order' });
+
+      expect(textOf(await updatesOf(client, 'order-1'))).to.equal('begins; charges; naps; 1s; 2s; 2000ms; 3s; ends');
+    }));
+
+  it('is not lost if the handler skips its saved steps by a checkpoint', () =>
+    simulate(small, async ({ client, worker }) => {
+      worker().onTask('order', async (_, ctx) => {
+        for (let page = Number(ctx.saved ?? 0); page < 3; page++) {
+          ctx.output(`page ${page}; `);
+          await ctx.step(`page ${page}`, () => page);
+          await ctx.save(page + 1);
+          if (ctx.attempt === page + 1) throw new Error('once');
+        }
+        ctx.output('ends');
+      });
+      await client.tasks.submit({ id: 'order-1', type: 'order' });
+
+      expect(textOf(await updatesOf(client, 'order-1'))).to.equal('page 0; page 1; page 2; ends');
+    }));
+});
