@@ -123,7 +123,8 @@ async function readSteps(via: Requester, held: Held, kind: 'steps' | 'tail', fro
   const first = await pageFrom(from);
   const items = [...first.items];
   while (from + items.length < first.total) items.push(...(await pageFrom(from + items.length)).items);
-  return { ...first, items: await withOmitted(via, held, items, signal) };
+  const { saved, waits, pausedAfter } = first;
+  return { items: await withOmitted(via, held, items, signal), saved, retries: first.retries, waits, pausedAfter };
 }
 
 /** The calls behind the steps of a handler. Each may be repeated. */
