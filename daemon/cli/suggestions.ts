@@ -30,6 +30,7 @@ const gateSteps = [
   'task retry NAME',
   'task retry --batch NAME --from base',
   'task open NAME --gate after',
+  'vote get NAME',
 ];
 const name = '[\\w{][\\w.:@{}-]*';
 const gateStep = new RegExp(`^quorate (${gateSteps.join('|').replaceAll('NAME', `(${name}|'${name}')`)})$`);

@@ -89,6 +89,15 @@ export interface AppliedCommand {
   readonly isStateAhead?: boolean;
 }
 
+/** Stands for the entry of a certificate that has moved a task, so that the invariants of tasks see its effects. */
+export const voteEnd: SessionCommand = {
+  session: 0,
+  seq: 0,
+  acked: 0,
+  idempotencyKey: undefined,
+  command: { op: 'DropVote', key: 'certified' },
+};
+
 /** A client's read of a key. */
 export interface KeyRead {
   readonly consistency: ReadConsistency;

@@ -16,7 +16,7 @@ import { allInvariants } from './all.ts';
 import { splitBatch } from './command-batches.ts';
 import { Coverage } from './coverage.ts';
 import { Disk } from './disk.ts';
-import type { Invariant, KeyRead, NodeView, ReplicaView, WatchMark } from './invariant.ts';
+import { type Invariant, type KeyRead, type NodeView, type ReplicaView, type WatchMark, voteEnd } from './invariant.ts';
 import type { PartFacts } from './parts/checked-parts.ts';
 import { FramesAreReadAsSent } from './parts/frames.ts';
 import { Transitions } from './transitions.ts';
@@ -166,8 +166,13 @@ export class Observer {
         if (applied.isFirst) this.coverage.applied(applied);
         for (const one of splitBatch(applied)) for (const each of onCommand) each.onCommand?.(node, one);
       },
-      onGuarded: (entry, result) => {
+      // An earlier build tells no effects.
+      onGuarded: (entry, result, effects = []) => {
         for (const each of onGuarded) each.onGuarded?.(node, entry, result);
+        if (node.isRewritten || !effects.some(({ kind }) => kind === 'task' || kind === 'step')) return;
+        const { index } = entry;
+        const applied = { index, command: voteEnd, result, effects, isFirst: index > this.#agreed.lastIndex };
+        for (const each of onCommand) each.onCommand?.(node, applied);
       },
       onStep: (from, message, roleBefore) => {
         this.transitions.add(roleBefore, message, node.replica.raft.role);

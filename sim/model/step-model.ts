@@ -87,6 +87,8 @@ export class StepState {
   rewinds = 0;
   /** The key that its holders would give one step, by the number of rewinds. */
   readonly keys = new Map<number, string>();
+  /** The decision that the log has certified for the wait of a vote. `LoggedVotesHold` checks its content. */
+  readonly decisions = new WeakMap<Wait, string>();
   /** The failed attempts of each step that is not saved. */
   readonly failures = new Map<string, number>();
   /** Set if it is a clean-up task. */
@@ -147,6 +149,7 @@ export class StepState {
 
   /** The outcome that a wait has at any time. */
   outcomeOf(wait: Wait): string | undefined {
+    if (wait.kind === 'vote') return this.decisions.get(wait);
     const signal = this.signalFor(wait);
     if (signal !== undefined) return `{"name":${JSON.stringify(signal.name)},"value":${signal.value}}`;
     if (wait.kind !== 'join' && wait.kind !== 'race' && wait.kind !== 'call') return undefined;

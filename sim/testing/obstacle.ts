@@ -20,6 +20,7 @@ function adviceOn(task: Task, gate: string): string {
   const wait = logbookOf(task).waits.findLast(({ kind }) => kind === 'signal');
   if (gate === 'wait' && wait !== undefined)
     return `; call client.tasks.signal('${task.id}', '${wait.names[0]}')${wait.untilTs === undefined ? '' : ', or skip() its timeout'}`;
+  if (gate === 'wait' && logbookOf(task).waits.some(({ kind }) => kind === 'vote')) return '; call ballots(), or skip() the time to vote';
   if (gate === 'task-budget') return '; call client.tasks.setBudget()';
   if (gate === 'time') return '; skip() that time';
   return task.requires.includes('person') ? `; answer it with worker({ capabilities: ['person'] }).onTask('${task.type}', …)` : '';

@@ -86,8 +86,9 @@ export class TaskImport {
         return this.#spawn(name);
       case 'call':
         return this.#call(name);
-      // The file lacks the clean-up task, so the handler saves it again.
+      // The file lacks the clean-up task, and a certificate is of another cluster. So the handler asks again.
       case 'cleanup':
+      case 'vote':
         return undefined;
       case 'sleep':
         return this.#wait(name, 'sleep', []);

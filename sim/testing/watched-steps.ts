@@ -15,10 +15,13 @@ export interface StepWatch {
   onThrown(error: unknown): void;
 }
 
-type Watched = Pick<StepContext, 'step' | 'sleep' | 'waitFor' | 'ask' | 'call' | 'spawn' | 'join' | 'onCancel'>;
+type Watched = Pick<StepContext, 'step' | 'sleep' | 'waitFor' | 'ask' | 'vote' | 'call' | 'spawn' | 'join' | 'onCancel'>;
 
 /** The steps of a handler's context, with the moments at which a fault can stop them. */
-export function watchedSteps({ step, sleep, waitFor, ask, call: callChild, spawn, join, onCancel }: Watched, watch: StepWatch): Watched {
+export function watchedSteps(
+  { step, sleep, waitFor, ask, vote, call: callChild, spawn, join, onCancel }: Watched,
+  watch: StepWatch,
+): Watched {
   const { life, place, known } = watch;
   const reach = (moment: StepMoment, name: string): void => (life.isOver ? undefined : watch.onMoment(moment, name));
 
@@ -76,6 +79,7 @@ export function watchedSteps({ step, sleep, waitFor, ask, call: callChild, spawn
     sleep: withoutFunction(sleep),
     waitFor: withoutFunction(waitFor),
     ask: withoutFunction(ask),
+    vote: withoutFunction(vote),
     call: withoutFunction(callChild),
     spawn: withoutFunction(spawn),
     join: withoutFunction(join),

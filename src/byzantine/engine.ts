@@ -60,8 +60,6 @@ export interface EngineOptions {
  * Times are in milliseconds of a monotonic clock.
  */
 export class Engine {
-  /** The deadline for ballots. From then on this member signs an expiry for the items that are still open. */
-  readonly deadlineMs: number;
   readonly #motion: Motion;
   readonly #self: MemberIndex;
   readonly #box: BallotBox;
@@ -71,6 +69,7 @@ export class Engine {
   readonly #timers: ViewTimers;
   #ballot: SignedBallot | undefined;
   #expiry: SignedExpiry | undefined;
+  #deadlineMs: number;
   #hasCast = false;
   /** True once the deadline for ballots has passed, here or at an honest member that learned of the vote earlier. */
   #isOver = false;
@@ -95,14 +94,19 @@ export class Engine {
     const firstLeader = Number.parseInt(proposal.slice(0, 8), 16);
     this.#agreement = new Agreement({ n, self, firstLeader, statement: this.#said, candidates: this.#witnesses });
     this.#peers = new VotePeers(n, self, () => viewMs() * reminderShare);
-    this.deadlineMs = nowMs + timeoutMs;
-    this.#timers = new ViewTimers(this.deadlineMs, viewMs);
+    this.#deadlineMs = nowMs + timeoutMs;
+    this.#timers = new ViewTimers(this.#deadlineMs, viewMs);
     if (memory !== undefined) this.#resume(memory, nowMs);
     this.#settle(nowMs);
   }
 
   get statement(): Statement {
     return this.#agreement.own;
+  }
+
+  /** The deadline for ballots. From then on this member signs an expiry for the items that are still open. */
+  get deadlineMs(): number {
+    return this.#deadlineMs;
   }
 
   /** This member's ballot, once it is signed. */
@@ -177,10 +181,10 @@ export class Engine {
     for (const [member, peer] of this.#peers) if (peer.remindAtMs <= nowMs) this.#remind(member, peer, nowMs);
   }
 
-  /** Ends this member's time to vote before its deadline. */
+  /** Moves the deadline for ballots to this time, unless it has passed. */
   endBallots(nowMs: number): void {
+    this.#deadlineMs = Math.min(this.#deadlineMs, nowMs);
     this.#timers.endBallots(nowMs);
-    this.tick(nowMs);
   }
 
   /** The link to the member was restored: the next tick, due now, sends what the member lacks. */

@@ -5,6 +5,7 @@ import { movesAfterSave } from '../state/results.ts';
 import { answerParts } from './answers/parts.ts';
 import { requestParts } from './requests/parts.ts';
 import { amountsBody, completeBody, taskBody, taskParams } from './requests/tasks.ts';
+import { awaitedVoteBody } from './requests/votes.ts';
 
 const { stepName: name, index, whole, count, consistency, duration } = requestParts;
 const { text, named } = answerParts;
@@ -82,11 +83,19 @@ function checkWait({ signals, join, first }: WaitFields, context: z.RefinementCt
 export const waitBody = holder.extend(waitFields.shape).superRefine(checkWait);
 
 const waitOrCall = waitFields
-  .extend({ call: taskBody.optional().describe('submits this child, and waits for its end'), seen })
+  .extend({
+    call: taskBody.optional().describe('submits this child, and waits for its end'),
+    vote: awaitedVoteBody.optional().describe('opens this vote, and waits for its certificate'),
+    seen,
+  })
   .superRefine(checkWait)
   .refine(({ call, ms, signals, join }) => call === undefined || (ms ?? signals ?? join) === undefined, {
     path: ['call'],
     error: "can't go with ms, signals or join",
+  })
+  .refine(({ vote, call, ms, signals, join }) => vote === undefined || (call ?? ms ?? signals ?? join) === undefined, {
+    path: ['vote'],
+    error: "can't go with call, ms, signals or join",
   });
 
 export const waitsBody = holder.extend({ waits: z.array(waitOrCall).min(1).max(stepLimits.waitsAtOnce) });

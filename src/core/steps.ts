@@ -27,11 +27,11 @@ export const withoutBuiltIn = (names: readonly string[]): string[] =>
  * A `run` has a value of the handler, a `spawn` the ids of its children, and a `cleanup` the id of its clean-up task.
  * The others are waits that have ended.
  */
-export const stepKinds = ['run', 'spawn', 'sleep', 'signal', 'join', 'cleanup', 'call'] as const;
+export const stepKinds = ['run', 'spawn', 'sleep', 'signal', 'join', 'cleanup', 'call', 'vote'] as const;
 export type StepKind = (typeof stepKinds)[number];
 
 /** A `race` is a join that ends with the first success. */
-export const waitKinds = ['sleep', 'signal', 'join', 'race', 'call'] as const;
+export const waitKinds = ['sleep', 'signal', 'join', 'race', 'call', 'vote'] as const;
 export type WaitKind = (typeof waitKinds)[number];
 
 /** The kind of the step that a wait becomes. */

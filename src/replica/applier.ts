@@ -29,7 +29,7 @@ export interface ApplierParts {
 export interface ApplierListener {
   /** A command was carried out. Its effects are the `events` from position `from` on. */
   onCommand(index: LogIndex, command: SessionCommand, result: CommandResult, events: readonly StateEvent[], from: number): void;
-  onGuarded(entry: Entry, result: CommandResult): void;
+  onGuarded(entry: Entry, result: CommandResult, effects: readonly StateEvent[]): void;
   /** The state has reached a configuration entry. Raft may have used that configuration for a while. */
   onConfiguration(index: LogIndex): void;
   onEntry(entry: Entry): void;
@@ -208,7 +208,7 @@ export class Applier {
       commands += entry.count;
       if (entry.kind === 'command') this.#applyCommands(entry, events, kept);
       else if (entry.kind === 'rejoin') guarded.onRejoin(entry, this.#state);
-      else if (entry.kind === 'guarded') this.#listener.onGuarded(entry, guarded.apply(entry, this.#state, events, kept));
+      else if (entry.kind === 'guarded') this.#applyGuarded(entry, events, kept);
       else if (entry.kind === 'configuration') {
         guarded.onConfiguration(entry, this.#state, events);
         this.#listener.onConfiguration(entry.index);
@@ -232,6 +232,12 @@ export class Applier {
       });
     }
     this.#listener.onApplied(events, membersChanged || members.version !== version, kept);
+  }
+
+  #applyGuarded(entry: Entry, events: StateEvent[], kept: HistoryRecord[]): void {
+    const from = events.length;
+    const result = this.#parts.guarded.apply(entry, this.#state, events, kept);
+    this.#listener.onGuarded(entry, result, events.slice(from));
   }
 
   #applyCommands(entry: Entry, events: StateEvent[], kept: HistoryRecord[]): void {

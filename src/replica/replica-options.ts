@@ -195,7 +195,7 @@ export interface ReplicaPorts {
   /** Called once per command with its result, before `onApplied` is called for the entry. */
   onCommand?(index: LogIndex, command: SessionCommand, result: CommandResult, effects: readonly StateEvent[]): void;
   /** Called once per guarded entry with its result, before `onApplied` is called for it. */
-  onGuarded?(entry: Entry, result: CommandResult): void;
+  onGuarded?(entry: Entry, result: CommandResult, effects: readonly StateEvent[]): void;
   /** Called for each message that Raft has handled, with the node's role before it. */
   onStep?(from: NodeId, message: RaftMessage, roleBefore: Role): void;
   /** Called with the records of some entries, once these are applied. */

@@ -497,8 +497,8 @@ export class Replica {
         if ('task' in firstIn(command)) this.counters.staleFences += stale;
         if (firstIn(command).op === 'CompleteTask') this.counters.lateResults += stale;
       },
-      onGuarded: (entry, result) => {
-        this.#context.onGuarded?.(entry, result);
+      onGuarded: (entry, result, effects) => {
+        this.#context.onGuarded?.(entry, result, effects);
         this.leadership.onGuarded(entry.index, result);
       },
       onConfiguration: (index) => this.leadership.onConfiguration(index),

@@ -7,10 +7,11 @@ import type { Decision } from './decisions.ts';
 import { accepted, type CommandOutcome, type ApplyContext, done, refused, unknownTask, wrongState } from './apply-context.ts';
 import { keyLength, maxOpenings } from './bounds.ts';
 import { isPlain } from './secrets.ts';
+import { isAwaited } from './vote-rules.ts';
 import { isTerminal } from '../tasks/task.ts';
 import { mayForce } from './force.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
-import { end } from '../tasks/transitions.ts';
+import { end, endWait } from '../tasks/transitions.ts';
 import { approve } from '../tasks/unblocking.ts';
 
 /** An approved action. The caller has verified its certificate against the current epoch. */
@@ -45,12 +46,16 @@ export function refusalOfGuarded(context: ApplyContext, command: GuardedCommand)
 const unknownVote = refused('not_found', 'the log has no open vote with this id');
 
 /** Ends the logged vote whose proposal the certificate is for, and passes the outcome to its asker. */
-function endVote(context: ApplyContext, { option, certificate, decision: _decision, ...action }: VoteEnd): CommandOutcome {
+function endVote(context: ApplyContext, { option, certificate, decision, ...action }: VoteEnd): CommandOutcome {
   const vote = context.votes.withId(action.proposal);
   if (vote?.proposal === undefined) return unknownVote;
   const { key, asker, terms } = vote;
   context.votes.delete(vote);
-  if (asker.is === 'step') return done;
+  if (asker.is === 'step') {
+    const task = context.tasks.record(asker.task);
+    if (task !== undefined && isAwaited(context, vote)) endWait(context, task, asker.step, { value: decision });
+    return done;
+  }
   context.votes.remember({ key, request: asker.request, id: vote.proposal.id, certificate });
   // If the task has ended or the decision has expired, the vote ends without an effect.
   if (asker.is === 'approval' && option === approval) carryOut(context, { ...action, payload: terms.payload });

@@ -92,9 +92,10 @@ export class LoggedVotes {
     return this.#byId.get(id);
   }
 
-  hasRoomFor({ payload }: LoggedTerms, by: string | undefined): boolean {
+  hasRoomFor(added: readonly LoggedTerms[], by: string | undefined): boolean {
+    const addedLength = added.reduce((sum, { payload }) => sum + payload.length, 0);
     const fits = ({ count, length }: Used, share: number): boolean =>
-      count < share * openVoteRoom.count && length + payload.length <= share * openVoteRoom.length;
+      count + added.length <= share * openVoteRoom.count && length + addedLength <= share * openVoteRoom.length;
     const own = by === undefined ? undefined : this.#byToken.get(by);
     return fits({ count: this.#open.size, length: this.#openLength }, 1) && fits(own ?? nothing, 0.5);
   }

@@ -2,6 +2,8 @@ import { isDigest } from '../byzantine/digest.ts';
 import { proposalLimits } from '../byzantine/proposal.ts';
 import { dayMs } from '../core/dates.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
+import { waitNamed } from '../tasks/logbook.ts';
+import { logbookOf } from '../tasks/task.ts';
 import { type ApplyContext, type CommandOutcome, refused } from './apply-context.ts';
 import { type Field, group, optional, plain, text, where, whole } from './field.ts';
 import { arrayOf } from './json-field.ts';
@@ -19,7 +21,7 @@ const utf8 = (min: number, maxBytes: number): Field<string> =>
     `expected at most ${maxBytes} bytes of well-formed text`,
   );
 
-const termsFields = {
+export const termsFields = {
   kind: utf8(1, proposalLimits.kindBytes),
   subject: utf8(1, proposalLimits.subjectBytes),
   payload: utf8(0, proposalLimits.payloadBytes),
@@ -51,8 +53,8 @@ export const voteFacts = {
   check: 'none',
 } as const;
 
-export function lackOfVoteRoom({ votes, by }: ApplyContext, terms: LoggedTerms): CommandOutcome | undefined {
-  if (votes.hasRoomFor(terms, by)) return undefined;
+export function lackOfVoteRoom({ votes, by }: ApplyContext, added: readonly LoggedTerms[]): CommandOutcome | undefined {
+  if (added.length === 0 || votes.hasRoomFor(added, by)) return undefined;
   return refused('overloaded', `too many votes are open; the limit is ${openVoteRoom.count}, and half of that for one token`);
 }
 
@@ -61,7 +63,7 @@ export function isAwaited({ tasks }: Pick<ApplyContext, 'tasks'>, { asker, terms
   if (asker.is === 'client') return true;
   const task = tasks.get(asker.task);
   if (task === undefined) return false;
-  if (asker.is === 'step') return false;
+  if (asker.is === 'step') return waitNamed(logbookOf(task), asker.step)?.fence === asker.fence;
   return task.state === 'blocked' && task.extras?.asked !== undefined && approvalPayload(task) === terms.payload;
 }
 

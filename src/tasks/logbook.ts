@@ -44,7 +44,7 @@ export interface UnreadSignal {
 
 export interface OpenWait extends Pick<SavedStep, 'name' | 'fence' | 'startedTs' | 'seen'> {
   readonly kind: WaitKind;
-  /** Those of its signals or spawns, or the id of the child that it has called. */
+  /** Those of its signals or spawns, the id of the child that it has called, or the id of its vote. */
   readonly names: readonly string[];
   readonly untilTs: number | undefined;
 }

@@ -80,6 +80,7 @@ export class Engines {
   tick(nowMs: number): void {
     const { open } = this.#parts;
     for (const instance of open) {
+      if (this.#awaitsItsEnd(instance, nowMs)) continue;
       if ((instance.engine?.wakeAtMs ?? Number.POSITIVE_INFINITY) <= nowMs) {
         instance.engine?.tick(nowMs);
         open.touch(instance);
@@ -88,6 +89,10 @@ export class Engines {
       instance.ignoredSinceMs = this.#isIgnored(instance, nowMs) ? (instance.ignoredSinceMs ?? nowMs) : undefined;
       if (nowMs - (instance.ignoredSinceMs ?? nowMs) > maxIgnoredMs) this.#drop(instance);
     }
+  }
+
+  #awaitsItsEnd(instance: Instance, nowMs: number): boolean {
+    return !instance.isEnding && nowMs >= (instance.engine?.deadlineMs ?? Infinity) && this.#parts.open.logged.has(instance);
   }
 
   /**

@@ -20,6 +20,12 @@ export interface CommittedVote {
   readonly leftMs: number;
 }
 
+/**
+ * The most logged votes that end at a time, by their deadline or by policies. Thousands at once would time out each
+ * other's views. All members choose by the order of the log, so they choose the same.
+ */
+export const maxVotesInAgreement = 64;
+
 interface FromLogParts extends EnginesParts {
   readonly intake: Intake;
   readonly renewals: Renewals;
@@ -36,26 +42,31 @@ export class FromLog {
     this.#parts = parts;
   }
 
-  /** Begins the vote if it is new here, and ends the time for ballots once none is left. It may be repeated. */
-  follow(vote: CommittedVote): void {
+  /** Begins the votes that are new here, and ends those whose time is up, the oldest first. It may be repeated. */
+  follow(votes: readonly CommittedVote[]): void {
     const { open, clock } = this.#parts;
-    const instance = open.get(vote.id) ?? this.#begin(vote);
-    // A leader that lies must not end a vote that came from a member.
-    if (instance === undefined || !open.logged.has(instance)) return;
-    instance.asker = vote.asker;
-    // The other members can't have decided and forgotten a vote that is open in the log.
-    instance.ignoredSinceMs = undefined;
     const nowMs = clock.monotonicMs();
-    if (vote.leftMs <= 0 && instance.engine !== undefined && instance.engine.leftMs(nowMs) > 0) {
-      instance.engine.endBallots(nowMs);
-      open.touch(instance);
+    let ending = 0;
+    for (const vote of votes) {
+      const instance = open.get(vote.id) ?? this.#begin(vote);
+      // A leader that lies must not end a vote that came from a member.
+      if (instance === undefined || !open.logged.has(instance)) continue;
+      instance.asker = vote.asker;
+      // The other members can't have decided and forgotten a vote that is open in the log.
+      instance.ignoredSinceMs = undefined;
+      if (vote.leftMs <= 0) instance.engine?.endBallots(nowMs);
+      instance.isEnding = instance.engine?.leftMs(nowMs) === 0 && ending++ < maxVotesInAgreement;
     }
   }
 
   /** Asks for the certificates of the votes that have ended in the log, and not here. */
   seekEnded(isOpenInLog: (id: ProposalId) => boolean): void {
     const { open, links } = this.#parts;
-    for (const { proposal } of open.logged) if (!isOpenInLog(proposal.id)) links.pushToAll({ type: 'get', digest: proposal.id });
+    const ended = open.logged.values().filter(({ proposal }) => !isOpenInLog(proposal.id));
+    for (const [at, instance] of [...ended].entries()) {
+      instance.isEnding = at < maxVotesInAgreement;
+      links.pushToAll({ type: 'get', digest: instance.proposal.id });
+    }
   }
 
   /** Takes a certificate that the log has kept longer than this node, or has got sooner. */

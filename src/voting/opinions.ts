@@ -12,7 +12,7 @@ import type { VoteContext } from './context.ts';
 import type { Instance } from './instance.ts';
 import type { OpenVotes } from './open-votes.ts';
 import { changeKey, endsSoon, maxOpenApprovals, type Succession, type Turnover, turnoverBy } from './successions.ts';
-import type { VoteQuestion } from './vote-views.ts';
+import type { VoteQuestion, VoteRequest } from './vote-views.ts';
 
 interface OpinionsParts extends VoteContext {
   readonly open: OpenVotes;
@@ -136,9 +136,14 @@ export class Opinions {
 
   /** True if the policies of enough members approve the vote, as far as this node knows. Then no person is needed. */
   isByPolicy(proposal: Proposal): boolean {
+    return proposal.items.length > 1 || this.passesByPolicy(proposal);
+  }
+
+  /** The same for a vote with one item, which may have no proposal yet. */
+  passesByPolicy({ kind, options, minSupport }: Pick<VoteRequest, 'kind' | 'options' | 'minSupport'>): boolean {
     const policies = [this.#parts.autoApprove, ...this.#policies.values()];
-    const approving = policies.filter((kinds) => isApprovedBy(kinds, proposal.kind)).length;
-    return proposal.items.length > 1 || (proposal.options.includes(approval) && approving >= proposal.minSupport);
+    const approving = policies.filter((kinds) => isApprovedBy(kinds, kind)).length;
+    return options.includes(approval) && approving >= (minSupport ?? byzantineQuorum(this.#parts.trust.configuration.members.length));
   }
 
   /**

@@ -266,6 +266,11 @@ export class Voting {
     return this.#newVotes.refusal([request]);
   }
 
+  /** True if the members approve such a vote at once, as far as this node knows their policies. */
+  passesByPolicy(vote: Pick<VoteRequest, 'kind' | 'options' | 'minSupport'>): boolean {
+    return this.#opinions.passesByPolicy(vote);
+  }
+
   /** See `NewVotes.sign`. */
   sign(request: VoteRequest, before?: Proposal): SignedProposal | Failure {
     return this.#newVotes.sign(request, before);

@@ -4,6 +4,8 @@ import type { CommandOf } from '../../src/state/commands.ts';
 import { openVoteRoom } from '../../src/state/logged-votes.ts';
 import { forNewCluster } from '../../src/state/snapshot/snapshot.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import { stepsCapability } from '../../src/core/steps.ts';
+import { logbookOf } from '../../src/tasks/task.ts';
 import { approvalPayload } from '../../src/tasks/gates/approval.ts';
 import { openingOf, proposalNumber, usualTerms } from '../support/state/logged-votes.ts';
 import { WorkLog } from '../support/state/work-log.ts';
@@ -154,5 +156,66 @@ describe('state: the vote that approves a task', () => {
     log.beginEpoch();
     log.must(drop);
     expect(log.openIds).to.deep.equal([]);
+  });
+});
+
+describe("state: the vote of a handler's wait", () => {
+  const t = taskId('t');
+
+  function ask(log: VoteLog): void {
+    const waits = [{ name: 'v', kind: 'vote', names: [], ms: undefined, seen: 0 } as const];
+    log.must({ op: 'OpenWaits', ...log.holding('t'), usage: undefined, waits, tasks: [], votes: [usualTerms] });
+  }
+
+  function propose(log: VoteLog, number: number): void {
+    const key = [...log.state.votes.open.keys()].at(-1) ?? '';
+    log.must({ op: 'ProposeVote', key, proposal: proposalNumber(number) });
+  }
+
+  function waiting(): VoteLog {
+    const log = new VoteLog();
+    log.join('stepper', { capabilities: [stepsCapability] });
+    log.submit('t');
+    log.starts('t', 'stepper');
+    ask(log);
+    propose(log, 1);
+    return log;
+  }
+
+  it('is the same for the next holder, and its certificate wakes the task, also after a snapshot', () => {
+    const log = waiting();
+    log.must({ op: 'ReleaseTask', ...log.holding('t') });
+    log.starts('t', 'stepper');
+    ask(log);
+    log.must({ op: 'SuspendTask', ...log.holding('t'), usage: undefined, steps: 0 });
+    log.restore();
+    expect([log.openIds, log.stateOf('t')]).to.deep.equal([[1], 'blocked']);
+
+    log.certify(1, undefined);
+
+    expect(log.stateOf('t')).to.equal('pending');
+    expect(logbookOf(log.task(t)).steps[0]).to.include({ name: 'v', kind: 'vote', value: '{"outcome":"expired"}' });
+    expect(JSON.stringify([...log.state.snapshot()])).not.to.contain('version');
+  });
+
+  it('does not end the wait of the same name that the task has opened after a retry', () => {
+    const log = waiting();
+    log.fail('t');
+    log.must({ op: 'RetryTask', task: t });
+    log.starts('t', 'stepper');
+    ask(log);
+    propose(log, 2);
+
+    log.certify(1, 'approve');
+
+    expect([log.openIds, logbookOf(log.task(t)).steps]).to.deep.equal([[2], []]);
+  });
+
+  it('needs a new proposal in a cluster with other members', () => {
+    const { votes } = ClusterState.restore(forNewCluster(waiting().state.snapshot()));
+
+    expect([...votes.open.values()].map(({ terms, proposal }) => ({ terms, proposal }))).to.deep.equal([
+      { terms: usualTerms, proposal: undefined },
+    ]);
   });
 });

@@ -140,7 +140,7 @@ const withDriverFlags = (command: Command): Command =>
         .argParser(durationFrom('1s', '7d'))
         .conflicts('model'),
     )
-    .option('--allow-spawn', 'let commands submit tasks with `quorate step call` and `spawn`')
+    .option('--allow-spawn', 'let commands submit tasks and open votes with `quorate step call`, `spawn` and `vote`')
     .option(
       '--budget <amounts>',
       'stop the tool and fail the task for good once all its runs together have used this much, such as usd=2,tokens=1M (claude and opencode)',

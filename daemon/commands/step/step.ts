@@ -1,3 +1,4 @@
+import { writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import type { Command } from 'commander';
 import * as z from 'zod';
@@ -11,8 +12,10 @@ import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { jsonItems } from '../../cli/json-items.ts';
 import { noteTo } from '../../cli/output.ts';
-import { jsonOf, jsonOrText, textOf } from '../../cli/payload.ts';
+import { exactTextOf, jsonOf, jsonOrText, textOf } from '../../cli/payload.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
+import { isRejection } from '../vote/rejection.ts';
+import { withVoteTerms } from '../vote/vote.ts';
 import { runStepCommand, type StepCommand } from './step-command.ts';
 import { type ChildBody, childSchema, replySchema, type StepCall, StepLink, stdoutOfValue } from '../../../src/executor/steps/step-link.ts';
 import { drainStdin, hasNoStdin } from './step-stdin.ts';
@@ -22,6 +25,7 @@ export function addStepCommands(program: Command, context: Context): void {
   const step = program.command('step').description('in a command of `agent run`: save steps, wait, and start other tasks');
   addSaving(step, context);
   addWaits(step, context);
+  addVote(step, context);
   addChildren(step, context);
 }
 
@@ -119,6 +123,45 @@ function addWaits(step: Command, context: Context): void {
     .argument('<question>')
     .addHelpText('after', example(`quorate step ask help 'Where is the parcel?'`))
     .action((name: string, question: string) => printAnswer({ is: 'ask', name, question }, context));
+}
+
+interface VoteFlags {
+  readonly payload?: string;
+  readonly genesis?: string;
+  readonly chain?: string;
+  readonly cert?: string;
+}
+
+const decisionSchema = z.object({ state: z.string(), outcome: z.string(), certificate: z.looseObject({ options: z.array(z.string()) }) });
+
+function addVote(step: Command, context: Context): void {
+  const vote = step
+    .command('vote')
+    .description("hold a vote, and print its outcome; exit code 7 unless the voters approve; needs the worker's --allow-spawn")
+    .argument('<name>')
+    .argument('<subject>');
+  withVoteTerms(vote, '1d')
+    .option('--genesis <file>', "verify the certificate by the cluster's genesis.json, from a source you trust")
+    .option('--chain <file>', 'with --genesis: the chain of epochs, once the voters have changed')
+    .option('--cert <file>', 'write the certificate to this file')
+    .addHelpText('after', example(`quorate step vote 'roll back?' cart --kind roll-back --open-for 1h`))
+    .action(async (name: string, subject: string, { payload, genesis, chain, cert, ...terms }: VoteFlags) => {
+      const texts = {
+        payload: payload === undefined ? undefined : await exactTextOf(payload, context),
+        genesis: genesis === undefined ? undefined : await exactTextOf(`@${genesis}`, context),
+        chain: chain === undefined ? undefined : await exactTextOf(`@${chain}`, context),
+      };
+      const { state, outcome, certificate } = decisionSchema.parse(
+        await askWorker({ is: 'vote', name, vote: { subject, ...terms, ...texts } }, context),
+      );
+      if (cert !== undefined)
+        await writeFile(cert, `${JSON.stringify(certificate, undefined, 2)}\n`).catch((cause: unknown) => {
+          throw new CliError(exitCodes.error, `${cert} can't be written: ${messageOf(cause)}`, undefined, { cause });
+        });
+      context.out(`${outcome}\n`);
+      if (state !== 'decided' || isRejection(outcome, certificate.options))
+        throw new CliError(exitCodes.denied, `the voters did not approve: the outcome is ${outcome}`);
+    });
 }
 
 function addChildren(step: Command, context: Context): void {

@@ -45,6 +45,15 @@ interface OpenFlags {
 const maxWaitMs = 30_000;
 const pathOf = (id: string): string => `/v1/votes/${encodeURIComponent(id)}`;
 
+/** Adds the flags that say what a vote asks. */
+export const withVoteTerms = (command: Command, usualTime: string): Command =>
+  command
+    .option('--kind <kind>', 'kind of decision, which selects the policy of the nodes (default decision)')
+    .option('--payload <text>', 'what is voted on, at most 64 KiB: text, @file, or - for stdin')
+    .option('--options <list>', 'comma-separated options (default approve,reject)', list)
+    .option('--min-support <n>', 'ballots that an option needs to win (default the quorum)', wholeNumber(1, 128))
+    .option('--open-for <duration>', `time to vote (default ${usualTime})`, durationFrom('100ms', '7d'));
+
 function addOpening(vote: Command, context: Context): void {
   const open = vote
     .command('open')
@@ -53,12 +62,8 @@ function addOpening(vote: Command, context: Context): void {
       'after',
       example('quorate vote open deploy:web --kind deploy --payload @manifest.json --open-for 10m --wait --cert cert.json'),
     )
-    .argument('<subject>')
-    .option('--kind <kind>', 'kind of decision, which selects the policy of the nodes (default decision)')
-    .option('--payload <text>', 'what is voted on, at most 64 KiB: text, @file, or - for stdin')
-    .option('--options <list>', 'comma-separated options (default approve,reject)', list)
-    .option('--min-support <n>', 'ballots that an option needs to win (default the quorum)', wholeNumber(1, 128))
-    .option('--open-for <duration>', 'time to vote (default 5s)', durationFrom('100ms', '7d'))
+    .argument('<subject>');
+  withVoteTerms(open, '5s')
     .option('--wait', 'wait for the certificate and write it to --cert; exit 7 if the voters reject, or no option wins')
     .option('--cert <file>', 'where --wait writes the certificate (default cert-<first digits of the id>.json)')
     .option('--expect <option>', 'with --wait: exit 0 only for this outcome, even if it is reject');

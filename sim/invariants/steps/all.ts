@@ -1,6 +1,6 @@
 import type { ClusterState } from '../../../src/state/state.ts';
 import { hold } from '../../violation.ts';
-import { type AppliedCommand, type Invariant, isRealState, type NodeView } from '../invariant.ts';
+import { type AppliedCommand, type Invariant, isRealState, type NodeView, voteEnd } from '../invariant.ts';
 import { StepModel, type StepState, isWrite } from '../../model/step-model.ts';
 import { Holders } from './holders.ts';
 import { stepRules } from './rules.ts';
@@ -37,6 +37,8 @@ export class StepsHold implements Invariant {
       const before = stepModel.of(event.task);
       if (event.kind === 'step') {
         const wait = before?.waits.find(({ name }) => name === event.name);
+        const saved = command === voteEnd.command ? state.tasks.get(event.task)?.extras?.logbook?.steps.at(-1) : undefined;
+        if (wait !== undefined && saved !== undefined) before?.decisions.set(wait, saved.value);
         if (before !== undefined && wait !== undefined) for (const rule of stepRules) rule.onWaitEnd?.(before, wait, event.ts, command);
         stepModel.onStep(event);
         this.#touched.add(before);

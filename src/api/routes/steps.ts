@@ -22,6 +22,7 @@ import {
   type WaitFields,
   waitsBody,
 } from '../../contract/steps.ts';
+import type { AwaitedVoteBody } from '../../contract/requests/votes.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type TaskId, taskId } from '../../core/ids.ts';
@@ -29,6 +30,7 @@ import { childIdOf, stepKeyOf, stepLimits, stepsCapability } from '../../core/st
 import type { NodeService, TokenBounds } from '../../node/service.ts';
 import type { CommandOf, SingleCommand } from '../../state/commands.ts';
 import type { Holding } from '../../state/holding.ts';
+import type { LoggedTerms } from '../../state/logged-votes.ts';
 import type { CommandResult } from '../../state/results.ts';
 import type { Submission } from '../../state/work-fields.ts';
 import { errorOfEnd } from '../../tasks/children.ts';
@@ -181,15 +183,21 @@ export const stepRoutes = (node: NodeService): Route[] => [
   route({
     ...ofHolder,
     path: '/v1/tasks/:id/waits',
-    summary: 'Open waits and keep the task, as its holder; each outcome becomes a step; calls also need the scope submit',
+    summary: 'Open waits and keep the task, as its holder; each outcome becomes a step; calls and votes also need the scope submit',
     body: waitsBody,
     handle: async ({ params: { id }, body: { fence, usage, waits: bodies }, submit, idempotencyKey, signal }) => {
       const held = { task: taskId(id), fence, usage };
       await knowAssignment(node, fence, signal);
       const parent = taskHeldBy(node, held);
       const tasks = bodies.flatMap(({ name, call }) => (call === undefined ? [] : childrenOf(node, parent, name, [call])));
-      const waits = bodies.map(({ call, seen, ...wait }) => ({ ...termsOf(wait), seen, ...(call && ({ kind: 'call' } as const)) }));
-      return savedView(await submit({ op: 'OpenWaits', ...held, waits, tasks }, idempotencyKey));
+      const votes = bodies.flatMap(({ vote }) => (vote === undefined ? [] : voteTermsOf(vote)));
+      const waits = bodies.map(({ call, vote, seen, ...wait }) => ({
+        ...termsOf(wait),
+        seen,
+        ...(call && ({ kind: 'call' } as const)),
+        ...(vote && ({ kind: 'vote' } as const)),
+      }));
+      return savedView(await submit({ op: 'OpenWaits', ...held, waits, tasks, votes }, idempotencyKey));
     },
   }),
   route({
@@ -259,6 +267,10 @@ async function save(
 function termsOf({ name, ms, signals, join, first }: WaitFields): Pick<CommandOf<'WaitTask'>, 'name' | 'kind' | 'names' | 'ms'> {
   const kind = signals !== undefined ? 'signal' : join === undefined ? 'sleep' : first ? 'race' : 'join';
   return { name, kind, names: signals ?? [join ?? []].flat(), ms };
+}
+
+function voteTermsOf({ payload = '', minSupport, validMs, ...terms }: AwaitedVoteBody): LoggedTerms {
+  return { ...terms, payload: typeof payload === 'string' ? payload : JSON.stringify(payload), minSupport, validMs };
 }
 
 function savedView(result: CommandResult, ids?: readonly string[]): Ok<typeof savedAnswer> {

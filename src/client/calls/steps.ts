@@ -10,7 +10,7 @@ import { patientReadMs, type Requester } from './requester.ts';
 interface OpenWait {
   readonly name: string;
   readonly kind: WaitKind;
-  /** Those of its signals or spawns, or the id of a call's child. */
+  /** Those of its signals or spawns, or the id of a call's child or of a vote. */
   readonly names: readonly string[];
   readonly startedAt: string;
   readonly until?: string | undefined;

@@ -29,12 +29,12 @@ export class VoteVerifier {
   /** @throws QuorateError `bad_certificate` */
   decisionOn(vote: VoteTerms, ended: EndedVote): VoteDecision {
     const verdict = this.#verdicts.getOrInsertComputed(ended.certificate, () => this.#verdictOn(ended.certificate));
-    if (!verdict.valid) throw badCertificate(vote, verdict.objections.map(({ detail }) => detail).join('; '));
-    const certificate = verdict.document;
-    const item = certificate.items[ended.item];
-    if (item?.subject !== vote.subject || item.payloadDigest !== sha256Of(vote.payload) || !hasTerms(certificate, vote))
-      throw badCertificate(vote, 'it is about another vote');
-    return decisionIn(certificate, ended.item);
+    return decisionBy(verdict, vote, ended.item);
+  }
+
+  /** The same for a decision that was acted on, which may have expired since. @throws QuorateError `bad_certificate` */
+  pastDecisionOn(vote: VoteTerms, { certificate, item }: EndedVote): VoteDecision {
+    return decisionBy(this.#verify(JSON.stringify(certificate), this.#epochs), vote, item);
   }
 
   #verdictOn(given: CertificateDocument): Verdict {
@@ -44,6 +44,15 @@ export class VoteVerifier {
     if (verdict.valid) this.#valid.set(verdict.document.id, verdict.document);
     return verdict;
   }
+}
+
+function decisionBy(verdict: Verdict, vote: VoteTerms, at: number): VoteDecision {
+  if (!verdict.valid) throw badCertificate(vote, verdict.objections.map(({ detail }) => detail).join('; '));
+  const certificate = verdict.document;
+  const item = certificate.items[at];
+  if (item?.subject !== vote.subject || item.payloadDigest !== sha256Of(vote.payload) || !hasTerms(certificate, vote))
+    throw badCertificate(vote, 'it is about another vote');
+  return decisionIn(certificate, at);
 }
 
 const hasTerms = ({ kind, options, minSupport, quorum }: CertificateDocument, vote: VoteTerms): boolean =>

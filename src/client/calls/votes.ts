@@ -22,6 +22,8 @@ export interface VoteCalls {
    * votes of one turn of the event loop share a request. @throws QuorateError `bad_certificate` if the proof fails.
    */
   readonly decide: (vote: VoteSubmission, options: DecideOptions) => Promise<VoteDecision>;
+  /** @internal For `ctx.vote`. @throws QuorateError if the genesis is unusable. */
+  readonly verifierFor: (trusted: Pick<DecideOptions, 'genesis' | 'chain'>) => Promise<VoteVerifier>;
   /** @internal For `agent run --vote`. */
   readonly open: (vote: NewVote, options: WriteOptions) => Promise<{ id: string }>;
   /** @internal Sends an empty list, which opens nothing, but needs the same rights. */
@@ -33,7 +35,7 @@ export function voteCalls(via: Requester): VoteCalls {
   let trusted: (DecideOptions & { readonly verifier: Promise<VoteVerifier> }) | undefined;
 
   /** The first call loads the code that verifies. */
-  function verifierFor({ genesis, chain }: DecideOptions): Promise<VoteVerifier> {
+  function verifierFor({ genesis, chain }: Pick<DecideOptions, 'genesis' | 'chain'>): Promise<VoteVerifier> {
     if (!genesis) throw invalid('decide needs the option genesis: the text of genesis.json, from a source that you trust');
     if (trusted?.genesis !== genesis || trusted.chain !== chain)
       trusted = { genesis, chain, verifier: import('./vote-verifier.ts').then((loaded) => new loaded.VoteVerifier(genesis, chain)) };
@@ -43,20 +45,21 @@ export function voteCalls(via: Requester): VoteCalls {
   return {
     async decide(given, options) {
       checkFields('options of decide', options, ['genesis', 'chain', 'idempotencyKey', 'signal']);
-      const vote = termsOf(given);
+      const vote = voteTermsOf(given);
       const verifier = await verifierFor(options);
       return verifier.decisionOn(vote, await requests.untilEnd(vote, options));
     },
+    verifierFor,
     open: (vote, options) => via.send('POST', '/v1/votes', vote, options),
     checkRights: (options) => via.send('POST', '/v1/votes', [], options),
   };
 }
 
-const voteFields = ['subject', 'kind', 'payload', 'options', 'minSupport', 'timeoutMs', 'validMs', 'bundle'];
+export const voteFields = ['subject', 'kind', 'payload', 'options', 'minSupport', 'timeoutMs', 'validMs', 'bundle'];
 const invalid = (detail: string): QuorateError => new QuorateError(failure('invalid_argument', detail));
 
 /** A copy, which later changes by the caller don't reach. The node checks the limits. @throws QuorateError */
-function termsOf(vote: VoteSubmission): VoteTerms {
+export function voteTermsOf(vote: VoteSubmission): VoteTerms {
   checkFields('vote', vote, voteFields);
   const { subject, kind = 'decision', payload = '', options = ['approve', 'reject'], minSupport, timeoutMs, validMs, bundle } = vote;
   if (typeof subject !== 'string' || !Array.isArray(options))

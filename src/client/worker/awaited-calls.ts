@@ -134,6 +134,7 @@ export const demandingAwaits =
     own.sleep = watched('sleep', own.sleep);
     own.waitFor = watched('waitFor', own.waitFor);
     own.ask = watched('ask', own.ask);
+    own.vote = watched('vote', own.vote);
     own.call = watched('call', own.call);
     own.spawn = watched('spawn', own.spawn);
     own.join = watched('join', own.join);

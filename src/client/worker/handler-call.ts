@@ -251,6 +251,7 @@ class HandlerContext implements TaskContext {
   readonly sleep: TaskContext['sleep'];
   readonly waitFor: TaskContext['waitFor'];
   readonly ask: TaskContext['ask'];
+  readonly vote: TaskContext['vote'];
   readonly call: TaskContext['call'];
   readonly spawn: TaskContext['spawn'];
   readonly join: TaskContext['join'];
@@ -275,6 +276,7 @@ class HandlerContext implements TaskContext {
     this.waitFor = (name, signals, options) =>
       excused(call.steps.waitFor(name, signals, checked('waitFor', options, { timeout: true })?.timeout));
     this.ask = (name, question) => excused(call.steps.ask(name, question));
+    this.vote = (name, vote) => excused(call.steps.vote(name, vote));
     this.call = (name, type, payload, options) => {
       checked<unknown>('call', options, taskTerms);
       return excused(call.steps.call(name, type, payload, options));

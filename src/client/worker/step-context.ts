@@ -1,5 +1,7 @@
 import type { TaskState } from '../../tasks/task.ts';
 import type { TaskDefinition, TaskTerms } from '../task-definition.ts';
+import type { VoteDecision } from '../../verify/document.ts';
+import type { VoteSubmission } from '../calls/vote-types.ts';
 import type { TaskSubmission, Usage } from '../types.ts';
 
 /** Milliseconds, or a text such as `90s`, `1h30m` or `3d`; 365 days at most. */
@@ -36,6 +38,16 @@ export interface StepOptions {
   readonly backoff?: WaitTime | { readonly baseMs?: number; readonly factor?: number; readonly maxMs?: number } | undefined;
   /** The time for one attempt. After it, the attempt fails with an error named `TimeoutError`. */
   readonly timeout?: WaitTime | undefined;
+}
+
+/** A handler's question for the members. It has a certificate of its own, whatever `bundle` says. */
+export interface AwaitedVote extends VoteSubmission {
+  /** How long the members have for their ballots, up to 7 days. Without it and `timeoutMs`, they have a day. */
+  readonly openFor?: WaitTime | undefined;
+  /** The text of a `genesis.json` that you trust. With it, the worker verifies the certificate. */
+  readonly genesis?: string | undefined;
+  /** The text of a current chain of epochs. It is needed beside `genesis` once the voters have changed. */
+  readonly chain?: string | undefined;
 }
 
 export interface ReceivedSignal<Name extends string = string> {
@@ -85,6 +97,8 @@ export interface StepContext {
   ) => Promise<ReceivedSignal<Name> | undefined>;
   /** Waits for `quorate answer`. @throws FatalTaskError if the question is cancelled. */
   readonly ask: (name: string, question: string) => Promise<unknown>;
+  /** Opens one vote, and waits for its end. Check `outcome`: it may be a rejection, `split` or `expired`. */
+  readonly vote: (name: string, vote: AwaitedVote) => Promise<VoteDecision>;
   /**
    * Submits one child, waits for it, and returns its result. A definition checks the payload and the result.
    * @throws TaskFailedError if the child doesn't succeed.

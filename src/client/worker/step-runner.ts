@@ -3,6 +3,8 @@ import { defined } from '../../core/assert.ts';
 import { isStepName, stepArgument, stepKeyOf, type StepKind, stepLimits, stepNameRule, withdrawalOf } from '../../core/steps.ts';
 import { maxNoteLength } from '../../state/bounds.ts';
 import type { Submission } from '../../state/work-fields.ts';
+import type { VoteDecision } from '../../verify/document.ts';
+import { reasonIn } from '../answers.ts';
 import { jsonOf } from '../arguments.ts';
 import type { LoadedSteps } from '../calls/steps.ts';
 import { type DefinedSubmission, type TaskDefinition, type TaskTerms, validated, withDefaults } from '../task-definition.ts';
@@ -15,10 +17,11 @@ import { outcomeOfThrown, shortenedText } from './outcome.ts';
 import { asWorker } from './own-work.ts';
 import { ReplayedOutput } from './replayed-output.ts';
 import { RunEnding, type RunParts } from './run-ending.ts';
-import type { AfterJson, ChildOutcome, ReceivedSignal, StepOptions, StepRun, WaitTime } from './step-context.ts';
+import type { AfterJson, AwaitedVote, ChildOutcome, ReceivedSignal, StepOptions, StepRun, WaitTime } from './step-context.ts';
 import { errorDetailsOf, fatalIfInvalid, fatalIfThrown, savedError } from './step-errors.ts';
 import { type RetryPolicy, retryPolicyOf, waitMsOf, withStepTimeout } from './step-options.ts';
 import { StepOrder } from './step-order.ts';
+import { StepVote } from './step-vote.ts';
 import { StepWaits, type WaitRequest } from './step-waits.ts';
 import { StepWriter } from './step-writer.ts';
 
@@ -137,6 +140,28 @@ export class StepRunner {
       );
     };
     return this.#once(name, 'call', () => this.#outcomeOf(name, request), resultOf);
+  }
+
+  async vote(name: string, given: AwaitedVote): Promise<VoteDecision> {
+    const voteOf = (): StepVote => fatalIfThrown(`step ${name}`, () => new StepVote(given, this.#parts.client.votes));
+    let asked: StepVote | undefined;
+    const request = async (): Promise<WaitRequest> => {
+      asked = voteOf();
+      await asked.verifier().catch((thrown: unknown) => fatalIfInvalid(thrown, `step ${name} can't be saved: `));
+      return { kind: 'vote', names: [], ms: undefined, vote: asked.terms };
+    };
+    const read = async ({ value, position }: PlacedStep): Promise<VoteDecision | FatalTaskError> => {
+      const isNew = position === this.#logbook.size - 1 && this.#logbook.openWaits.size === 0;
+      try {
+        return await (asked ?? voteOf()).checked(JSON.parse(value), isNew);
+      } catch (cause) {
+        const next = `to vote again, retry the task with --from ${stepArgument(name)}`;
+        return new FatalTaskError(`step ${name} has no usable decision: ${reasonIn(cause)}; ${next}`, { cause });
+      }
+    };
+    const decision = await this.#once(name, 'vote', () => this.#outcomeOf(name, request), read);
+    // The handler can't catch this error, because another run may not meet it.
+    return decision instanceof FatalTaskError ? await this.#ending.fail(decision) : decision;
   }
 
   spawn(name: string, children: readonly DefinedSubmission[], detached: boolean): Promise<string[]> {

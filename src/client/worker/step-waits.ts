@@ -1,5 +1,6 @@
 import { anySignal } from '../../core/any-signal.ts';
 import { stepLimits, type WaitKind } from '../../core/steps.ts';
+import type { LoggedTerms } from '../../state/logged-votes.ts';
 import type { Submission } from '../../state/work-fields.ts';
 import { failedWith } from '../answers.ts';
 import type { LoadedStep, Suspension } from '../calls/steps.ts';
@@ -18,6 +19,7 @@ export interface WaitRequest {
   readonly ms: number | undefined;
   /** The child of a call. */
   readonly task?: Submission;
+  readonly vote?: LoggedTerms;
 }
 
 type NewWait = WaitRequest & { readonly name: string; readonly seen: number };
@@ -157,7 +159,7 @@ export class StepWaits {
     const [wait, other] = this.#unsent;
     if (wait === undefined || other !== undefined || this.#parts.logbook.openWaits.size > 0) return undefined;
     const { name, kind, names, ms } = wait;
-    return kind === 'call' ? undefined : { op: 'WaitTask', name, kind, names, ms };
+    return kind === 'call' || kind === 'vote' ? undefined : { op: 'WaitTask', name, kind, names, ms };
   }
 
   async #open(isLone: boolean): Promise<void> {
@@ -171,8 +173,10 @@ export class StepWaits {
     const group = leadingGroup(this.#unsent);
     const waits = group.map(({ name, kind, names, ms, seen }) => ({ name, kind, names, ms, seen }));
     const what = group.length === 1 ? `step ${group[0]?.name}` : `the steps ${group[0]?.name} to ${group.at(-1)?.name}`;
+    const tasks = group.flatMap(({ task }) => task ?? []);
+    const votes = group.flatMap(({ vote }) => vote ?? []);
     try {
-      await ending.track(writer.write(what, { op: 'OpenWaits', waits, tasks: group.flatMap(({ task }) => task ?? []) }));
+      await ending.track(writer.write(what, { op: 'OpenWaits', waits, tasks, votes }));
       this.#unsent.splice(0, group.length);
     } catch (error) {
       if (!isLone || !(error instanceof Error && failedWith(error.cause, 'upgrade_unfinished', 'invalid_argument'))) throw error;

@@ -7,7 +7,7 @@ const { text, date, named, gaps } = answerParts;
 const openWait = z.object({
   name: text,
   kind: z.enum(waitKinds),
-  names: z.array(text).describe("of its signals or spawns, or the id of a call's child"),
+  names: z.array(text).describe("of its signals or spawns, or the id of a call's child or of a vote"),
   startedAt: date,
   until: date.optional(),
 });

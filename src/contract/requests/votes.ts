@@ -15,6 +15,8 @@ const bytesUpTo = (max: number) =>
     .refine((text) => Buffer.byteLength(text) <= max, `at most ${max} bytes`);
 export const voteParams = z.strictObject({ id: voteId });
 
+const timeToVote = z.number().int().min(100).max(604_800_000);
+
 const voteBody = z.strictObject({
   subject: bytesUpTo(256),
   kind: bytesUpTo(64).default('decision'),
@@ -26,7 +28,7 @@ const voteBody = z.strictObject({
     .refine((options) => new Set(options).size === options.length, 'options must be distinct')
     .default(['approve', 'reject']),
   minSupport: z.number().int().min(1).max(128).optional(),
-  timeoutMs: z.number().int().min(100).max(604_800_000).default(5000),
+  timeoutMs: timeToVote.default(5000),
   validMs: z
     .number()
     .int()
@@ -38,6 +40,9 @@ const voteBody = z.strictObject({
   wait: z.number().int().min(0).max(maxWaitMs).optional(),
 });
 
+/** The vote of a handler's wait. */
+export const awaitedVoteBody = voteBody.omit({ bundle: true, wait: true }).extend({ timeoutMs: timeToVote.default(dayMs) });
+
 export const votesBody = z.union([z.array(voteBody).max(1000), voteBody]);
 export const ballotBody = z.strictObject({ choice: bytesUpTo(64) });
 export const voteQuery = z.strictObject({ consistency: viewed, wait: duration.optional() });
@@ -48,3 +53,4 @@ export const votesQuery = z.strictObject({
   limit,
 });
 export type VoteBody = z.infer<typeof voteBody>;
+export type AwaitedVoteBody = z.infer<typeof awaitedVoteBody>;

@@ -5,7 +5,7 @@ import type { ProcessFamily } from '../process/process-family.ts';
 import { factsOf } from '../process/process-list.ts';
 
 /** The command line of a named call. A subshell whose script only mentions such a call doesn't match. */
-const stepCommand = /^(?:\S*\/)?(?:env|node|nodejs|npm) .*?\bquorate\S* step ((?:run|sleep|wait|ask|call|spawn|join|on-cancel) \S+)/;
+const stepCommand = /^(?:\S*\/)?(?:env|node|nodejs|npm) .*?\bquorate\S* step ((?:run|sleep|wait|ask|vote|call|spawn|join|on-cancel) \S+)/;
 /** Time in which a process that the shell has forked last becomes its program. */
 const execMs = 200;
 

@@ -48,7 +48,7 @@ const drainedNote = 'read stdin';
 const siblingsMs = 2000;
 /** How long a script may work outside steps after an answer, beside an open wait that may have lost a race. */
 const scriptPatienceMs = 60_000;
-const waitVerbs: ReadonlySet<string> = new Set(['sleep', 'wait', 'ask', 'call', 'join']);
+const waitVerbs: ReadonlySet<string> = new Set(['sleep', 'wait', 'ask', 'vote', 'call', 'join']);
 
 /** The tasks that a call submits; undefined if its verb submits none. */
 function tasksOf(call: StepCall): readonly ChildBody[] | undefined {
@@ -93,6 +93,9 @@ export class CommandSteps {
     const { call, within = '', isBackground = false } = await link.read(stepRequestSchema);
     if (tasksOf(call) !== undefined && !this.#parts.maySpawn)
       return { is: 'forbidden', why: 'the commands of this worker may not submit tasks; start `agent run` with --allow-spawn' };
+    // A policy may approve without a person, and the certificate would have the worker's rights behind it.
+    if (call.is === 'vote' && !this.#parts.maySpawn)
+      return { is: 'forbidden', why: 'the commands of this worker may not open votes; start `agent run` with --allow-spawn' };
     const excess = excessOfRights(call);
     if (excess !== undefined) return { is: 'forbidden', why: excess };
     if ('name' in call && this.#parts.workersSteps?.test(call.name) === true)
@@ -141,6 +144,8 @@ export class CommandSteps {
         return context.waitFor(call.name, call.signals, { timeout: call.ms });
       case 'ask':
         return context.ask(call.name, call.question);
+      case 'vote':
+        return context.vote(call.name, call.vote);
       case 'call': {
         const { type, payload, ...terms } = call.task;
         return context.call(call.name, type, payload, terms);

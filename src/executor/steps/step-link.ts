@@ -22,6 +22,7 @@ const callSchema = z.discriminatedUnion('is', [
   z.object({ is: z.literal('sleep'), name, ms: z.number() }),
   z.object({ is: z.literal('wait'), name, signals: names, ms: z.number().optional() }),
   z.object({ is: z.literal('ask'), name, question: z.string() }),
+  z.object({ is: z.literal('vote'), name, vote: z.looseObject({ subject: z.string() }) }),
   z.object({ is: z.literal('call'), name, task: childSchema }),
   z.object({ is: z.literal('spawn'), name, tasks: z.array(childSchema), detached: z.boolean() }),
   z.object({ is: z.literal('join'), name, spawns: names, first: z.boolean() }),

@@ -8,7 +8,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Command } from '../../state/commands.ts';
 import type { LoggedProposal, LoggedVote } from '../../state/logged-votes.ts';
 import { isAwaited, isProposed } from '../../state/vote-rules.ts';
-import type { FromLog } from '../../voting/from-log.ts';
+import { type CommittedVote, maxVotesInAgreement } from '../../voting/from-log.ts';
 import type { Voting } from '../../voting/votes.ts';
 
 /** A pass over the votes takes about a microsecond for each, and looks at the waits of their tasks. */
@@ -17,6 +17,9 @@ const pauseMsPerVote = 0.1;
 const retryMs = 1000;
 /** Requests to the log at a time. The leader checks the signatures of each certificate. */
 const maxInFlight = 64;
+
+/** A vote by policy that takes longer lacks the ballot of a member that is down, and holds up no others. */
+const policyPatienceMs = 60_000;
 
 interface DriverParts {
   readonly replica: Pick<Replica, 'id' | 'state' | 'requests' | 'isServing'>;
@@ -55,9 +58,11 @@ export class LoggedVoteDriver {
     if (nowMs < this.#passMs + pauseMsPerVote * votes.open.size) return;
     this.#passMs = nowMs;
     for (const key of this.#nextTryMs.keys()) if (!votes.open.has(key)) this.#nextTryMs.delete(key);
+    // A node's votes may be in the next epoch before its state is.
+    if (voting.configuration.epoch !== replica.state.epochs.current) return;
+    if (replica.isServing) this.#propose(voting);
     voting.fromLog((fromLog) => {
-      const { logTs } = replica.requests;
-      for (const vote of votes.open.values()) this.#advance(vote, voting, fromLog, logTs);
+      fromLog.follow(this.#undecided(votes.open.values(), voting));
       if (nowMs < this.#soughtMs + retryMs) return;
       this.#soughtMs = nowMs;
       fromLog.seekEnded((id) => votes.withId(id) !== undefined);
@@ -66,36 +71,48 @@ export class LoggedVoteDriver {
 
   /** Makes the vote with this key known to this node's votes at once. Returns its id. */
   show(key: string, voting: Voting): ProposalId | undefined {
-    const { state, requests } = this.#parts.replica;
-    const open = state.votes.open.get(key);
-    const ended = state.votes.ended.get(key);
+    const { votes } = this.#parts.replica.state;
+    const open = votes.open.get(key);
+    const ended = votes.ended.get(key);
     voting.fromLog((fromLog) => {
-      if (open !== undefined) this.#advance(open, voting, fromLog, requests.logTs);
+      if (open !== undefined) fromLog.follow(this.#undecided([open], voting));
       if (ended !== undefined) fromLog.takeCertificate(ended.id, bytesOf(ended.certificate));
     });
     return (open?.proposal ?? ended)?.id;
   }
 
-  #advance(vote: LoggedVote, voting: Voting, fromLog: FromLog, logTs: number): void {
-    const { replica } = this.#parts;
-    const { key, asker, terms, proposal } = vote;
-    if (voting.configuration.epoch !== replica.state.epochs.current) return;
-    const isWanted = isAwaited(replica.state, vote);
-    if (proposal === undefined || !isProposed(replica.state, vote)) {
-      if (!replica.isServing || !this.#mayTry(key)) return;
-      const command = isWanted ? commandToPropose(vote, voting) : ({ op: 'DropVote', key } as const);
-      if (command !== undefined) replica.requests.submit(command, undefined, undefined, this.#begin(key));
-      return;
+  /** Signs the proposals that this epoch lacks. A vote by policy waits until few older ones are left. */
+  #propose(voting: Voting): void {
+    const { state, requests } = this.#parts.replica;
+    const { logTs } = requests;
+    let byPolicy = 0;
+    for (const vote of state.votes.open.values()) {
+      const { key, terms, proposal } = vote;
+      const isStuck = proposal !== undefined && isProposed(state, vote) && proposal.ts + policyPatienceMs < logTs;
+      if (!isStuck && voting.passesByPolicy(terms) && byPolicy++ >= maxVotesInAgreement) continue;
+      if (isProposed(state, vote) || !this.#mayTry(key)) continue;
+      const command = isAwaited(state, vote) ? commandToPropose(vote, voting) : ({ op: 'DropVote', key } as const);
+      if (command !== undefined) requests.submit(command, undefined, undefined, this.#begin(key));
     }
-    const certificate = voting.certificateOf(proposal.id);
-    if (certificate !== undefined) {
-      this.#report(key, certificate);
-      return;
-    }
-    // A handler's vote ends by the log's time, like its other waits.
-    const leftMs = asker.is === 'step' ? proposal.ts + terms.timeoutMs - logTs : Infinity;
-    const step = asker.is === 'step' ? { task: asker.task, step: asker.step } : undefined;
-    fromLog.follow({ ...proposal, payload: terms.payload, asker: step, leftMs: isWanted ? leftMs : 0 });
+  }
+
+  /** Reports the certificates that this node has of these votes. Returns the others that have their proposals. */
+  #undecided(votes: Iterable<LoggedVote>, voting: Voting): readonly CommittedVote[] {
+    const { state, requests } = this.#parts.replica;
+    const { logTs } = requests;
+    return [...votes].flatMap((vote) => {
+      const { key, asker, terms, proposal } = vote;
+      if (proposal === undefined || !isProposed(state, vote)) return [];
+      const certificate = voting.certificateOf(proposal.id);
+      if (certificate !== undefined) {
+        this.#report(key, certificate);
+        return [];
+      }
+      // A handler's vote ends by the log's time, like its other waits.
+      const leftMs = asker.is === 'step' ? proposal.ts + terms.timeoutMs - logTs : Infinity;
+      const step = asker.is === 'step' ? { task: asker.task, step: asker.step } : undefined;
+      return { ...proposal, payload: terms.payload, asker: step, leftMs: isAwaited(state, vote) ? leftMs : 0 };
+    });
   }
 
   #report(key: string, certificate: Uint8Array): void {

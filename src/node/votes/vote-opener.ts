@@ -1,18 +1,20 @@
 import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
 import { approval } from '../../byzantine/certificates/guard.ts';
 import { type Digest, digestOf } from '../../byzantine/digest.ts';
-import { failure, QuorateError } from '../../core/errors.ts';
+import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { isTaskId, taskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { nodeHashes } from '../../crypto/node.ts';
 import { answerToRepeat, type ClientQuestion } from '../../state/commands/open-vote.ts';
-import type { LoggedTerms } from '../../state/logged-votes.ts';
+import type { LoggedTerms, LoggedVote } from '../../state/logged-votes.ts';
 import { isAwaited } from '../../state/vote-rules.ts';
 import type { OpenedVote, VoteRequest } from '../../voting/vote-views.ts';
 import type { Voting } from '../../voting/votes.ts';
 import type { NodeService, RequestBounds } from '../service.ts';
 import { settle } from '../waits.ts';
 import { forLog, type LoggedVoteDriver } from './logged-vote-driver.ts';
+
+const maxByPolicy = 256;
 
 interface OpenerParts {
   readonly node: Pick<NodeService, 'state' | 'readPoint' | 'submit'>;
@@ -27,6 +29,8 @@ interface OpenerParts {
  */
 export class VoteOpener {
   readonly #parts: OpenerParts;
+  /** This node's votes on their way into the log. */
+  #committing = 0;
 
   constructor(parts: OpenerParts) {
     this.#parts = parts;
@@ -73,13 +77,22 @@ export class VoteOpener {
 
   #commit({ key, asker, terms }: ClientQuestion, request: VoteRequest, bounds: RequestBounds): ReturnType<NodeService['submit']> {
     const { node, voting } = this.#parts;
-    const signed = voting().refusalOf(request) ?? voting().sign(request);
+    const signed = voting().refusalOf(request) ?? this.#lackOfRoom(terms) ?? voting().sign(request);
     if ('code' in signed) throw new QuorateError(signed);
     const approves = asker.is === 'approval' ? asker.task : undefined;
-    return node.submit(
-      { op: 'OpenVote', key, request: asker.request, approves, terms, proposal: forLog(signed) },
-      { ...bounds, by: request.by },
-    );
+    this.#committing++;
+    return node
+      .submit({ op: 'OpenVote', key, request: asker.request, approves, terms, proposal: forLog(signed) }, { ...bounds, by: request.by })
+      .finally(() => this.#committing--);
+  }
+
+  /** The members decide a vote by policy at once, so a client has to slow down. */
+  #lackOfRoom(terms: LoggedTerms): Failure | undefined {
+    const voting = this.#parts.voting();
+    const isBusy = (vote: LoggedVote): boolean => vote.proposal !== undefined && voting.passesByPolicy(vote.terms);
+    if (!voting.passesByPolicy(terms)) return undefined;
+    const busy = [...this.#parts.node.state().votes.open.values().filter(isBusy)].length + this.#committing;
+    return busy < maxByPolicy ? undefined : failure('overloaded', `${maxByPolicy} votes by policy are open in the log; try again later`);
   }
 }
 

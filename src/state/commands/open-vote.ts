@@ -17,7 +17,7 @@ export const openVote = command({
   audited: ({ terms, proposal }) => ({ id: proposal.id, subject: terms.subject }),
   apply(context, { key, request, approves: task, terms, proposal }) {
     const asker: VoteAsker = task === undefined ? { is: 'client', request } : { is: 'approval', request, task };
-    const answer = answerToRepeat(context, { key, asker, terms }) ?? lackOfVoteRoom(context, terms);
+    const answer = answerToRepeat(context, { key, asker, terms }) ?? lackOfVoteRoom(context, [terms]);
     if (answer !== undefined) return answer;
     if (proposal.epoch !== context.epochs.current) return refused('unavailable', 'the members have changed; try again');
     context.votes.put({ key, asker, terms, by: context.by, proposal: { ...proposal, ts: context.ts, formerIds: [] } });

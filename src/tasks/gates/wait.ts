@@ -9,7 +9,7 @@ import { firstOf, type GateReason, type GateTables, quoted, spanText, type TaskG
 /** How many of a task's open waits its reason describes. */
 const maxDescribed = 3;
 
-/** Closed while the task's handler sleeps, or waits for signals or for children. A race waits for its runners. */
+/** Closed while the task's handler sleeps, or waits for signals, votes or children. A race waits for its runners. */
 export const waitGate: TaskGate = {
   name: 'wait',
   isClosed: (_tables, { extras }) => extras?.logbook?.isSuspended === true,
@@ -27,8 +27,14 @@ export const waitGate: TaskGate = {
 function reasonOf(tables: GateTables, task: Task, wait: OpenWait, ts: number): GateReason {
   const left = wait.untilTs === undefined ? undefined : spanText(wait.untilTs - ts);
   if (wait.kind === 'sleep') return { detail: `step ${wait.name} sleeps for ${left} more` };
+  if (wait.kind === 'vote') return awaitedVote(wait);
   const { detail, next } = wait.kind === 'signal' ? awaitedSignal(task, wait) : awaitedChildren(tables, task, wait, ts);
   return { detail: `step ${wait.name} waits for ${detail}${left === undefined ? '' : `, at most ${left} more`}`, next };
+}
+
+function awaitedVote({ name, names: [id] }: OpenWait): GateReason {
+  if (id === undefined) return { detail: `step ${name} waits for its vote to open, which needs at least 4 voters` };
+  return { detail: `step ${name} waits for a vote of the members`, next: `quorate vote get ${id}` };
 }
 
 function awaitedSignal(task: Task, { names }: OpenWait): GateReason {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -106,28 +106,106 @@ describe('end to end: one vote for one question', function () {
     }
   });
 
-  // Last, because it changes the voters.
-  it('renews a vote in the next epoch although its proposer is down, and the proposer does not renew it again', async () => {
-    const request = posting({ subject: 'renewed', timeoutMs: 600_000 });
-    const open = async (node: number) =>
-      String(
-        (await served(`${at(node)}/v1/votes`, { ...request, headers: { 'content-type': 'application/json', 'idempotency-key': 'r' } }))[
-          'id'
-        ],
-      );
-    const first = await open(4);
-    await cluster.dev('kill', 4);
-
-    const fifth = await cluster.join('node-5', at(1));
-    await cluster.votes('node-5', at(1));
-    const renewed = await until('the renewal', async () => {
-      const vote = await json(`${at(2)}/v1/votes/${first}`);
-      return vote?.['renews'] === first ? String(vote['id']) : undefined;
+  describe('in a script of `agent run`', () => {
+    const workers: ChildProcess[] = [];
+    afterEach(() => {
+      for (const worker of workers.splice(0)) worker.kill('SIGKILL');
     });
-    await restart(4);
-    await cast(first, 'approve', [1, 2, 3, 4]);
 
-    expect(await served(`${fifth}/v1/votes/${renewed}?wait=20s`)).to.include({ outcome: 'approve', n: 5 });
-    expect([await open(4), (await votesOn('renewed')).map(({ id }) => id)]).to.deep.equal([renewed, [renewed]]);
+    function startWorker(id: string, ...flags: string[]): ChildProcess {
+      const files = `--genesis ${join(cluster.directory, 'genesis.json')} --cert ${join(cluster.directory, 'cert.json')}`;
+      const script = `${process.execPath} ${executable} step vote 'roll back?' "$QUORATE_TASK_ID" --kind roll-back --payload cart ${files}; echo $?`;
+      const args = ['agent', 'run', '--id', id, '--exec', script, '--types', 'plan', '--endpoints', cluster.endpoints.join(), ...flags];
+      const worker = spawn(process.execPath, [executable, ...args], { cwd: cluster.directory, stdio: 'ignore' });
+      workers.push(worker);
+      return worker;
+    }
+
+    it('holds one vote, while its opener, the leader and then all nodes are killed', async () => {
+      const opener = startWorker('first', '--allow-spawn');
+      await quorate('task', 'submit', 'plan', '--id', 'p1');
+      const id = await openVoteOn('p1');
+      const leader = await cluster.leader();
+      const [one = 1, two = 1, three = 1] = nodes.filter((node) => node !== leader);
+      await cast(id, 'approve', [one]);
+      await taskIn('p1', 'blocked');
+
+      opener.kill('SIGKILL');
+      await cluster.dev('kill', leader);
+      await cast(id, 'approve', [two]);
+      for (const node of [one, two, three]) await cluster.dev('kill', node);
+      for (const node of [one, two, three]) await cluster.dev('restart', node);
+      await until('the question', async () => (await quorate('waiting')).includes('asked by task p1: roll back?') || undefined);
+      expect(await quorate('explain', 'task', 'p1')).to.contain(`quorate vote get ${id}`);
+      await cast(id, 'approve', [three]);
+      await taskIn('p1', 'pending');
+      startWorker('second', '--allow-spawn');
+
+      expect(JSON.stringify((await taskIn('p1', 'succeeded'))['result'])).to.contain(String.raw`approve\n0`);
+      await restart(leader);
+      expect((await votesOn('p1')).map((vote) => vote.id)).to.deep.equal([id]);
+      const files = [join(cluster.directory, 'cert.json'), '--genesis', join(cluster.directory, 'genesis.json')];
+      expect(await quorate('vote', 'verify', ...files, '--approves', 'roll-back', 'p1', '--payload', 'cart')).to.match(/^valid/);
+    });
+
+    it('exits with 7 after a rejection, and leaves `quorate waiting` with its task', async () => {
+      startWorker('third', '--allow-spawn');
+      for (const id of ['p2', 'p3']) await quorate('task', 'submit', 'plan', '--id', id);
+      await cast(await openVoteOn('p2'), 'reject', [1, 2, 3]);
+      await openVoteOn('p3');
+
+      await quorate('task', 'cancel', 'p3');
+
+      expect(JSON.stringify((await taskIn('p2', 'succeeded'))['result'])).to.contain(String.raw`reject\n7`);
+      await until('nothing to wait', async () => (await quorate('waiting')).startsWith('nothing waits') || undefined);
+    });
+  });
+
+  it('is a wait of a worker that uses HTTP', async () => {
+    const call = (path: string, body: object) => served(`${at(1)}/v1/${path}`, posting(body));
+    const { generation } = await served(`${at(1)}/v1/agents/plain`, {
+      ...posting({ capabilities: ['quorate.steps', 'plain'] }),
+      method: 'PUT',
+    });
+    await call('tasks', { id: 'h1', type: 'ask', requires: ['plain'] });
+    const { items: tasks } = await call('agents/plain/claims', { generation, waitMs: 10_000, types: ['ask'] });
+    const [{ fence } = { fence: 0 }] = tasks as { fence: number }[];
+    const open = (vote: object) => post(`${at(1)}/v1/tasks/h1/waits`, { fence, waits: [{ name: 'v', vote }] });
+
+    expect(await open({ subject: 'h1', kind: 'evict' })).to.include({ code: 'invalid_argument' });
+    expect(await open({ subject: 'h1', payload: { a: 1 } })).to.include({ next: 'continue' });
+    const id = await openVoteOn('h1');
+    expect(await served(`${at(2)}/v1/votes/${id}`)).to.include({ task: 'h1', step: 'v', payload: '{"a":1}', timeoutMs: 86_400_000 });
+    await cast(id, 'approve', [2, 3, 4]);
+
+    const { items } = await served(`${at(1)}/v1/tasks/h1/steps?fence=${fence}&from=0&wait=10s`);
+    expect(items).to.have.nested.property('[0].value.outcome', 'approve');
+  });
+
+  // Last, because it changes the voters.
+  describe('in a new epoch', () => {
+    it('renews a vote although its proposer is down, and the proposer does not renew it again', async () => {
+      const request = posting({ subject: 'renewed', timeoutMs: 600_000 });
+      const open = async (node: number) =>
+        String(
+          (await served(`${at(node)}/v1/votes`, { ...request, headers: { 'content-type': 'application/json', 'idempotency-key': 'r' } }))[
+            'id'
+          ],
+        );
+      const first = await open(4);
+      await cluster.dev('kill', 4);
+
+      const fifth = await cluster.join('node-5', at(1));
+      await cluster.votes('node-5', at(1));
+      const renewed = await until('the renewal', async () => {
+        const vote = await json(`${at(2)}/v1/votes/${first}`);
+        return vote?.['renews'] === first ? String(vote['id']) : undefined;
+      });
+      await restart(4);
+      await cast(first, 'approve', [1, 2, 3, 4]);
+
+      expect(await served(`${fifth}/v1/votes/${renewed}?wait=20s`)).to.include({ outcome: 'approve', n: 5 });
+      expect([await open(4), (await votesOn('renewed')).map(({ id }) => id)]).to.deep.equal([renewed, [renewed]]);
+    });
   });
 });
