@@ -91,7 +91,7 @@ export class VoteOpener {
     const voting = this.#parts.voting();
     const isBusy = (vote: LoggedVote): boolean => vote.proposal !== undefined && voting.passesByPolicy(vote.terms);
     if (!voting.passesByPolicy(terms)) return undefined;
-    const busy = [...this.#parts.node.state().votes.open.values().filter(isBusy)].length + this.#committing;
+    const busy = this.#parts.node.state().votes.open.values().filter(isBusy).toArray().length + this.#committing;
     return busy < maxByPolicy ? undefined : failure('overloaded', `${maxByPolicy} votes by policy are open in the log; try again later`);
   }
 }
