@@ -234,6 +234,7 @@ export class LargeWorld implements GossipListener {
         keys: simulatedKeys(self),
         gossip: gossip.driver,
         members: () => viewOf(this.#at(self)).members,
+        leadership: () => undefined,
         view: () => viewOf(this.#at(self)),
         clock: this.#clock,
         random: this.#random,

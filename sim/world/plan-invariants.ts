@@ -10,6 +10,7 @@ import { SnapshotsAreWhole } from '../invariants/tables/round-trip.ts';
 import { serviceQualityInvariants, type ServiceQualityPorts } from '../invariants/service-quality.ts';
 import type { Plan } from '../plan/plan.ts';
 import { type LinkedWorld, LinksAreKnown } from './links/links-are-known.ts';
+import { SplitRecordsAreTrue } from './links/split-records.ts';
 import { startUnixMs } from './machine-clock.ts';
 
 /** The invariants that depend on the plan, and that only the observer talks to. */
@@ -27,7 +28,13 @@ export function planInvariants(
     ...((plan.clients.tenants ?? 0) > 0 ? [world.work] : []),
     ...(hasUserClients
       ? []
-      : [new ServingModels(plan.limits), new SnapshotsAreWhole(), new LogTimeIsSound(unixMs), new LinksAreKnown(world, plan)]),
+      : [
+          new ServingModels(plan.limits),
+          new SnapshotsAreWhole(),
+          new LogTimeIsSound(unixMs),
+          new LinksAreKnown(world, plan),
+          new SplitRecordsAreTrue(world, plan),
+        ]),
     ...(plan.machines === undefined ? [] : [new MachinesAddStrength((node) => plan.machines?.[ids.indexOf(node)])]),
     ...serviceQualityInvariants(ports),
     ...regionInvariants(plan, ids, ports.nowUs),

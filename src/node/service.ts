@@ -21,7 +21,7 @@ import type { HistoryStatus } from '../history/history.ts';
 import type { Genesis, CurrentMember } from './members/genesis.ts';
 import type { HandedTask, ClaimRequest } from '../replica/work/claims.ts';
 import type { AgentEvidence, EffectiveStatus } from '../replica/work/liveness.ts';
-import type { PartitionStatus, SplitView } from './partition/partition-views.ts';
+import type { PartitionStatus, SplitsView } from './partition/partition-views.ts';
 import type { PartitionState } from '../partition/partition-state.ts';
 import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
 import type { AuditResult } from '../replica/audit/state-audit.ts';
@@ -397,7 +397,7 @@ export interface NodeService {
     /** This node's view of which nodes hear each other. */
     status(): PartitionStatus;
     /** Splits that this node has seen since its start, as JSON; the newest last, at most `limit`. */
-    history(limit?: number): readonly SplitView[];
+    history(limit?: number): SplitsView;
   };
   /** Prometheus text. */
   metrics(): Promise<string>;

@@ -1,6 +1,7 @@
 import type { LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
 import type { SplitClass } from './classify.ts';
 import type { HealReport } from './heal/heal-report.ts';
+import type { LeaderAndTerm, Past } from './leaderships.ts';
 import type { PartitionState } from './partition-state.ts';
 import { isSameList, type Advert } from './advert.ts';
 
@@ -35,6 +36,10 @@ export interface Split {
   class: SplitClass;
   sides: readonly (readonly NodeId[])[];
   endMs: number | undefined;
+  /** This node's leader when it last heard the peers that it has lost. */
+  before: LeaderAndTerm | undefined;
+  /** The time in which this node could take no writes. */
+  writesPausedMs: number;
   report: HealReport | undefined;
   readonly happenings: (Happening & { readonly atMs: number })[];
   omitted: number;
@@ -45,6 +50,9 @@ export class SplitHistory {
   readonly #boot: number;
   readonly #splits: Split[] = [];
   #count = 0;
+  #droppedUntilMs = 0;
+  /** The node's total of `Past.pausedMs` before the open split. */
+  #pausedBeforeMs = Infinity;
   #open: Split | undefined;
   #unreported: Split | undefined;
   /** A class that counts only once it has lasted for `returnMs`. */
@@ -57,6 +65,11 @@ export class SplitHistory {
   /** Each of them has a class. */
   get splits(): readonly Split[] {
     return this.#splits;
+  }
+
+  /** The end of the newest split that is no longer kept; 0 if all are. */
+  get droppedUntilMs(): number {
+    return this.#droppedUntilMs;
   }
 
   /** The split that is not over yet. It may have no class so far. */
@@ -78,12 +91,30 @@ export class SplitHistory {
       class: 'none',
       sides: [],
       endMs: undefined,
+      before: undefined,
+      writesPausedMs: 0,
       report: undefined,
       happenings: [],
       omitted: 0,
     };
     this.#unreported = this.#open;
     this.#returning = undefined;
+    this.#pausedBeforeMs = Infinity;
+  }
+
+  /** The open split began at this moment of `node`, or earlier. */
+  beganBy({ leadership, pausedMs }: Past, node: NodeId): void {
+    const split = this.#open;
+    if (split === undefined) return;
+    this.#pausedBeforeMs = Math.min(this.#pausedBeforeMs, pausedMs);
+    if (leadership === undefined || leadership.term >= (split.before?.term ?? Infinity)) return;
+    split.before = leadership;
+    split.happenings.unshift({ kind: 'leader', node, ...leadership, atMs: split.startMs });
+  }
+
+  /** The open split has lasted until this moment. */
+  lastedUntil({ pausedMs }: Past): void {
+    if (this.#open !== undefined) this.#open.writesPausedMs = Math.max(0, Math.round(pausedMs - this.#pausedBeforeMs));
   }
 
   /**
@@ -97,7 +128,7 @@ export class SplitHistory {
     if (split.detectedMs === undefined) {
       split.detectedMs = nowMs - split.startMs;
       this.#count++;
-      if (this.#splits.push(split) > maxSplits) this.#splits.shift();
+      if (this.#splits.push(split) > maxSplits) this.#droppedUntilMs = this.#splits.shift()?.endMs ?? nowMs;
     }
     if (rank[kind] < rank[split.class]) return;
     // The links of a returning node come back one by one. Meanwhile its side has joined another, but not fully.
@@ -156,7 +187,8 @@ export class SplitHistory {
 
   /**
    * Ends the split with the leader's report. The record takes the report's class and sides, so that all nodes keep the
-   * same. If the leader has seen no split, the report takes those of the record.
+   * same. If the leader has seen no split, the report takes those of the record. If this node has seen the split begin
+   * in an earlier term, as when the leader has restarted since, the report takes that term and its leader.
    *
    * @returns the report as it is kept; undefined if neither this node nor the leader has seen a split.
    */
@@ -166,11 +198,17 @@ export class SplitHistory {
     this.end(nowMs);
     const isKept = split?.detectedMs !== undefined && nowMs - (split.endMs ?? nowMs) <= returnMs;
     if (!isKept) return told.class === 'none' ? undefined : told;
-    split.report = told.class === 'none' ? { ...told, class: split.class, sides: split.sides, detectedMs: split.detectedMs ?? 0 } : told;
+    const report = told.class === 'none' ? { ...told, class: split.class, sides: split.sides, detectedMs: split.detectedMs ?? 0 } : told;
+    split.report = withLeaderBefore(report, split.before);
     split.class = split.report.class;
     split.sides = split.report.sides;
     return split.report;
   }
+}
+
+function withLeaderBefore(report: HealReport, before: LeaderAndTerm | undefined): HealReport {
+  if (before === undefined || (report.leaderBefore !== undefined && report.termBefore <= before.term)) return report;
+  return { ...report, leaderBefore: before.leader, termBefore: before.term, reElected: report.termAfter !== before.term };
 }
 
 const rank: Readonly<Record<SplitClass, number>> = { none: 0, 'node-loss': 1, partial: 2, simplex: 3, complete: 4, flapping: 5 };

@@ -27,6 +27,8 @@ describe('partition: the record of splits', () => {
         class: 'complete',
         sides: [[n1], [n2, n3]],
         endMs: 3000,
+        before: undefined,
+        writesPausedMs: 0,
         report: undefined,
         happenings: [{ kind: 'edge', node: n1, peer: n3, heard: false, atMs: 1000 }],
         omitted: 0,
@@ -143,6 +145,16 @@ describe('partition: a record and its report', () => {
 
     expect(history.splits[0]).to.deep.include({ class: 'simplex', sides: told.sides, endMs: 3000, report: told });
     expect([history.open, history.unreported]).to.deep.equal([undefined, undefined]);
+  });
+
+  it('names the earlier leader if this node has seen the split begin before the leader did', () => {
+    const history = withLostNode();
+    history.beganBy({ leadership: { leader: n2, term: 5 }, pausedMs: 0 }, n1);
+    history.beganBy({ leadership: { leader: n3, term: 4 }, pausedMs: 0 }, n1);
+
+    const kept = history.reported(reportOf({ termBefore: 5, termAfter: 5 }), 3000);
+
+    expect(kept).to.include({ leaderBefore: n3, termBefore: 4, leaderAfter: n1, termAfter: 5, reElected: true });
   });
 
   it('gives its own class and sides to the report of a leader that saw no split', () => {

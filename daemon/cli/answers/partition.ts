@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { partitionAnswer, splitsAnswer } from '../../../src/contract/answers/partition.ts';
 import { itemOf, pickFields } from '../../../src/contract/lenient.ts';
 import { repairPhrases } from '../../../src/contract/repairs.ts';
+import { pauseScope } from '../../../src/contract/split-words.ts';
 
 // Fields of the API's answers that the partition commands use. Unknown fields of newer nodes pass through.
 
@@ -87,6 +88,7 @@ const splitSchema = pickFields(
   'startMs',
   'detectedMs',
   'endMs',
+  'writesPausedMs',
   'class',
   'sides',
   'happenings',
@@ -94,6 +96,14 @@ const splitSchema = pickFields(
 ).extend({ happenings: z.array(happening), report: reportSchema.nullable() });
 export type SplitAnswer = z.infer<typeof splitSchema>;
 export const historySchema = z.object({ items: z.array(splitSchema) });
+
+/** Returns for example `11.2 s while no side had a majority`. Undefined if the node doesn't tell. */
+export const pauseText = ({ writesPausedMs, happenings }: SplitAnswer): string | undefined =>
+  writesPausedMs === undefined
+    ? undefined
+    : writesPausedMs === 0
+      ? 'no'
+      : `${(writesPausedMs / 1000).toFixed(1)} s ${pauseScope(happenings)}`;
 
 export const mendedText = (healed: NonNullable<SplitAnswer['report']>): string =>
   [...repairPhrases(healed, 3), ...healed.discarded, ...healed.notes].join(', ') || 'nothing';

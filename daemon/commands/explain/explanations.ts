@@ -1,5 +1,6 @@
 import { shownAttempt } from '../../../src/core/steps.ts';
 import { agreedText } from '../../../src/contract/agreement.ts';
+import { leadersText } from '../../../src/contract/split-words.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { outlastsTtl, patientLeaseMs } from '../../../src/core/patient-lease.ts';
 import { counted } from '../../../src/core/words.ts';
@@ -11,7 +12,7 @@ import { visible } from '../../cli/output.ts';
 import { quoted } from '../../cli/suggestions.ts';
 import { largePacketsHint, mayDropLargePackets } from '../../doctor/large-packets.ts';
 import type { LostStores } from '../../doctor/member-view.ts';
-import type { PartitionAnswer, SplitAnswer } from '../../cli/answers/partition.ts';
+import { type PartitionAnswer, pauseText, type SplitAnswer } from '../../cli/answers/partition.ts';
 
 /** An explanation: one sentence, and the reasons for it. */
 export interface Explanation {
@@ -477,6 +478,8 @@ export function explainSplit(split: SplitAnswer, mended: (report: NonNullable<Sp
     reasons: [
       `began ${new Date(startMs).toISOString()}, ${endMs === null ? 'is not over' : `lasted ${ms(endMs - startMs)}`}${detectedMs === null ? '' : `, detected after ${ms(detectedMs)}`}`,
       ...losses.map(({ node = '', peer = '', atMs }) => `after ${ms(atMs - startMs)} it was known here that ${node} did not hear ${peer}`),
+      ...((split.writesPausedMs ?? 0) > 0 ? [`writes paused for ${pauseText(split)}`] : []),
+      ...(report === null ? [] : [leadersText(report)]),
       report === null ? 'there is no heal report' : `healed in ${ms(report.durationMs)}: ${mended(report)}`,
       ...(report?.gossip.conflicts ?? []).map(
         ({ key, winnerDot, losers }) => `both sides wrote ${visible(key)}: the write ${winnerDot} won over ${losers.join(', ')}`,

@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { drawSplit } from '../../../sim/picture/split.ts';
+import { leadersText } from '../../../src/contract/split-words.ts';
 import { messageOf } from '../../../src/core/errors.ts';
 import { statusSchema } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
@@ -9,7 +10,14 @@ import { example } from '../../cli/example.ts';
 import { noteIfOutside } from '../../cli/member-names.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { ms } from '../explain/explanations.ts';
-import { historySchema, mendedText, type PartitionAnswer, partitionSchema, type SplitAnswer } from '../../cli/answers/partition.ts';
+import {
+  historySchema,
+  mendedText,
+  type PartitionAnswer,
+  partitionSchema,
+  pauseText,
+  type SplitAnswer,
+} from '../../cli/answers/partition.ts';
 
 /** `partition …`: shows the reachability matrix and past splits, and draws a split. */
 export function addPartitionCommands(program: Command, context: Context): void {
@@ -76,7 +84,8 @@ function linkText({ link, evidence, reachedByOthers }: PartitionAnswer['rows'][n
 async function showHistory({ http, printer }: Session): Promise<void> {
   const answer = await http.request('GET', '/v1/partition/history');
   const { items } = historySchema.parse(answer);
-  printer.rows(answer, items, ['SPLIT', 'BEGAN', 'CLASS', 'SIDES', 'SEEN AFTER', 'LASTED', 'HEALED IN', 'TERM', 'MENDED'], (split) => [
+  const heads = ['SPLIT', 'BEGAN', 'CLASS', 'SIDES', 'SEEN AFTER', 'LASTED', 'HEALED IN', 'WRITES PAUSED', 'LEADER', 'MENDED'];
+  printer.rows(answer, items, heads, (split) => [
     split.id,
     new Date(split.startMs).toISOString(),
     split.class,
@@ -84,7 +93,8 @@ async function showHistory({ http, printer }: Session): Promise<void> {
     split.detectedMs === null ? '-' : `${split.detectedMs} ms`,
     split.endMs === null ? 'not over' : `${((split.endMs - split.startMs) / 1000).toFixed(1)} s`,
     split.report === null ? '-' : `${Math.round(split.report.durationMs)} ms`,
-    split.report === null ? '-' : `${split.report.termBefore} → ${split.report.termAfter}`,
+    pauseText(split) ?? '-',
+    split.report === null ? '-' : leadersText(split.report),
     split.report === null ? '-' : mendedText(split.report),
   ]);
 }

@@ -109,7 +109,7 @@ export const nodeRoutes = (
     answers: { 200: splitsAnswer },
     handle: async ({ query: { consistency, limit }, read }) => {
       await read(consistency);
-      return { body: { items: node.partition.history(limit) } };
+      return { body: node.partition.history(limit) };
     },
   }),
   snapshotRoute(node, asksTokens),

@@ -107,6 +107,7 @@ export const splitsAnswer = listOf(
       startMs: ms,
       detectedMs: ms.nullable(),
       endMs: ms.nullable(),
+      writesPausedMs: ms.optional().describe('the time in which this node could take no writes; nodes before 2.0.0 leave it out'),
       class: splitClass,
       sides: z.array(names),
       happenings: z.array(happening),
@@ -114,4 +115,4 @@ export const splitsAnswer = listOf(
       report: healReport.nullable(),
     }),
   ),
-);
+).extend({ sinceMs: ms.optional().describe("the items are all splits since then, at the earliest since the node's start") });

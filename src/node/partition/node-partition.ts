@@ -8,7 +8,7 @@ import type { NodeKeys } from '../../replica/audit/log-head.ts';
 import { ticksPerHeartbeat } from '../../replica/replica-options.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type PartitionPorts, type PartitionView, partitionView, type SplitGossip } from './partition-ports.ts';
-import { type NameOf, type PartitionStatus, partitionStatus, type SplitView, splitView } from './partition-views.ts';
+import { type NameOf, type PartitionStatus, partitionStatus, type SplitsView, splitView } from './partition-views.ts';
 import { Partition } from './partition.ts';
 
 export type PartitionChecks = Pick<PartitionPorts, 'onLost' | 'onSettled' | 'encode'>;
@@ -46,6 +46,7 @@ export class NodePartition {
   readonly #ports: NodePartitionPorts;
   /** Number of healed splits, and the time from the first restored link until they were healed. */
   readonly counts = { heals: 0, healSeconds: 0 };
+  readonly #startMs: number;
   #ticks = 0;
   /** The longest delay of a tick in this heartbeat. */
   #lateMs = 0;
@@ -64,6 +65,7 @@ export class NodePartition {
     this.#ports = ports;
     const { boot, lastBoot, clusterTag, heartbeatMs, electionTimeoutMs } = options;
     const { replica, clock, random, logger } = ports;
+    this.#startMs = clock.unixMs();
     this.protocol = new Partition(
       {
         self: replica.id,
@@ -93,6 +95,10 @@ export class NodePartition {
           replica.events.note({ kind: 'partition', ...at, ...standing, sides, report });
         },
         members: () => members(replica.raft.configuration),
+        leadership: () => {
+          const { leader, term } = replica.raft;
+          return leader === undefined || replica.requests.isMinority ? undefined : { leader, term };
+        },
         view: () => partitionView(replica, ports.ownNames(), ports.votes()),
         clock,
         random,
@@ -133,7 +139,11 @@ export class NodePartition {
   }
 
   /** Past splits, the newest last, at most `limit`. */
-  history(limit = Infinity): readonly SplitView[] {
-    return this.protocol.history.splits.slice(-limit).map((split) => splitView(split, this.#ports.nameOf));
+  history(limit = Infinity): SplitsView {
+    const { splits, droppedUntilMs } = this.protocol.history;
+    return {
+      items: splits.slice(-limit).map((split) => splitView(split, this.#ports.nameOf)),
+      sinceMs: Math.round(splits.at(-limit - 1)?.endMs ?? Math.max(this.#startMs, droppedUntilMs)),
+    };
   }
 }

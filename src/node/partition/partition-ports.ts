@@ -8,6 +8,7 @@ import type { StreamDigest } from '../../gossip/streams.ts';
 import type { View } from '../../partition/classify.ts';
 import type { HealPart, HealReport } from '../../partition/heal/heal-report.ts';
 import { type HeldLease, maxLeases, type OwnLog, type Summary } from '../../partition/heal/summary.ts';
+import type { LeaderAndTerm } from '../../partition/leaderships.ts';
 import type { Standing } from '../../partition/partition-state.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Entry } from '../../raft/messages.ts';
@@ -71,6 +72,8 @@ export interface PartitionPorts {
   view(): PartitionView;
   /** Those of the view, which is too costly for each tick. */
   members(): readonly NodeId[];
+  /** Undefined while this node can take no writes, because it knows no leader or reaches no majority. */
+  leadership(): LeaderAndTerm | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

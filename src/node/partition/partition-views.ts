@@ -107,7 +107,8 @@ function namedConflict({ key, winnerDot, losers }: HealReport['gossip']['conflic
   return { key, winnerDot: named(winnerDot), losers: losers.map(named) };
 }
 
-export type SplitView = ViewOf<typeof splitsAnswer>['items'][number];
+export type SplitsView = ViewOf<typeof splitsAnswer>;
+type SplitView = SplitsView['items'][number];
 
 function namedHappening(happening: Split['happenings'][number], nameOf: NameOf): SplitView['happenings'][number] {
   if (happening.kind === 'state' || happening.kind === 'requeue') return happening;
@@ -126,6 +127,7 @@ export function splitView(split: Split, nameOf: NameOf): SplitView {
     startMs: split.startMs,
     detectedMs: split.detectedMs ?? null,
     endMs: split.endMs ?? null,
+    writesPausedMs: split.writesPausedMs,
     class: split.class,
     sides: sideNames(split.sides, nameOf),
     happenings: split.happenings.map((happening) => namedHappening(happening, nameOf)),

@@ -1,6 +1,7 @@
 import { byzantineQuorum } from '../../byzantine/quorum.ts';
 import { directMembers } from '../../core/direct-members.ts';
 import type { NodeId } from '../../core/ids.ts';
+import { majority } from '../../core/quorum.ts';
 import type { Detector } from '../../detector/detector.ts';
 import { fittingDetector } from '../../detector/fitting-detector.ts';
 import { adoptionHeartbeats } from '../../detector/link-detector.ts';
@@ -10,6 +11,7 @@ import { emptyPart, type HealPart, type HealReport, loggedReport } from '../../p
 import { Heal, type HealFacts } from '../../partition/heal/heal.ts';
 import type { Summary } from '../../partition/heal/summary.ts';
 import { Hearing } from '../../partition/hearing.ts';
+import { Leaderships, type Past } from '../../partition/leaderships.ts';
 import { isStableSplit, PartitionWatch, type Standing } from '../../partition/partition-state.ts';
 import { campaignDelay, LeaderPlace, mayLead } from '../../partition/placement.ts';
 import { relayFor } from '../../partition/relay.ts';
@@ -28,6 +30,12 @@ const probe: PartitionFrame = { kind: 'probe', message: { type: 'Probe', nonce: 
 /** A new member has this many grace periods to link, because its process has yet to start. */
 const gracesOfNewcomer = 3;
 
+/** A node that has no tick for so many heartbeats was paused. */
+const pauseHeartbeats = 10;
+
+/** Limit of the look back for a lost peer's last frame. In a large cluster, most peers are seldom heard. */
+const maxLookBackMs = 10_000;
+
 /**
  * One node's partition detection: it watches its links, exchanges adverts with the other nodes, classifies a split and
  * heals it. It decides nothing about Raft, which relies on its own messages. Like the replica it is synchronous,
@@ -41,6 +49,7 @@ export class Partition {
   readonly #hearing: Hearing;
   readonly #watch = new PartitionWatch();
   readonly #heal: Heal;
+  readonly #leaderships: Leaderships;
   readonly #startedMs: number;
   readonly history: SplitHistory;
   #advertDueMs = -Infinity;
@@ -76,6 +85,7 @@ export class Partition {
     this.#ports = ports;
     this.#startedMs = ports.clock.monotonicMs();
     this.history = new SplitHistory(options.boot);
+    this.#leaderships = new Leaderships(pauseHeartbeats * options.heartbeatMs);
     this.#detector = this.#detectorFor([], undefined, this.#startedMs);
     const { self, boot, lastBoot, clusterTag } = options;
     this.#adverts = new Adverts({ self, clusterTag, boot, lastBoot, unixMs: ports.clock.unixMs(), keys: ports.keys });
@@ -193,6 +203,7 @@ export class Partition {
   tick(): void {
     const nowMs = this.#ports.clock.monotonicMs();
     this.#followMembers(nowMs);
+    this.#followLeader(nowMs);
     this.#detector.tick(nowMs, (peer) => this.#matrix.missedBy(peer, nowMs));
     this.#followDetector(nowMs);
     if (!this.#heal.isIdle) this.#heal.tick(this.#facts(), nowMs);
@@ -408,12 +419,36 @@ export class Partition {
     this.history.persists(this.#watch.standing.class, clock.unixMs());
     if (!this.#watch.observe(view, nowMs)) return;
     const { standing } = this.#watch;
-    if (standing.state !== 'healthy' && standing.state !== 'healing' && this.history.open === undefined) this.#openRecord();
+    if (standing.state !== 'healthy' && standing.state !== 'healing' && this.history.open === undefined) this.#openRecord(nowMs);
     if (isStableSplit(standing.state)) this.history.classified(standing.class, view.sides, clock.unixMs());
     this.history.note({ kind: 'state', ...standing }, clock.unixMs());
     logger.info({ ...standing, sides: view.sides }, 'partition');
     this.#ports.onStanding?.(standing, view.sides, undefined);
     if (standing.state === 'healthy') this.history.dismiss();
+  }
+
+  #followLeader(nowMs: number): void {
+    const known = this.#ports.leadership();
+    const present = known !== undefined && this.#reaches(known.leader, nowMs) ? known : undefined;
+    this.#leaderships.note(present, nowMs, (leader) => this.#lastHeardMs(leader, nowMs));
+    if (this.history.open !== undefined) this.history.lastedUntil(this.#leaderships.at(nowMs));
+  }
+
+  /** Raft believes in a silent leader until its election timeout, but no write arrives there meanwhile. */
+  #reaches(leader: NodeId, nowMs: number): boolean {
+    const { self } = this.#options;
+    if (leader === self || this.#detector.isAudible(leader, nowMs)) return true;
+    return this.#view !== undefined && relayFor(self, leader, this.#view.graph, this.#matrix) !== undefined;
+  }
+
+  /** When this node last heard both the leader and a majority. */
+  #lastHeardMs(leader: NodeId, nowMs: number): number {
+    const { state, degraded } = this.standing;
+    // There a node takes writes without hearing a majority itself.
+    if (this.#isLarge || (degraded && isStableSplit(state))) return nowMs;
+    const heardMs = (node: NodeId): number => (node === this.#options.self ? nowMs : (this.#met.get(node) ?? nowMs));
+    const times = this.#ports.view().voters.map(heardMs);
+    return Math.min(heardMs(leader), times.toSorted((a, b) => b - a)[majority(times.length) - 1] ?? nowMs);
   }
 
   /** Notes the leader and commit index in the split's record, at its begin and at each change. */
@@ -468,20 +503,27 @@ export class Partition {
       if (to === 'down') {
         const closed = evidence?.measure === 'probe';
         this.#ports.onLost?.(peer, closed);
-        this.#begin(peer, Math.round(evidence?.silenceMs ?? 0), closed);
+        this.#begin(peer, Math.round(evidence?.silenceMs ?? 0), closed, nowMs);
+        const before = this.#beforeLossOf(peer, nowMs);
+        this.history.beganBy(before, this.#options.self);
         this.#notes ??= this.#newNotes();
         this.#ports.gossip.lostPeer(peer);
-        this.#heal.onLost(peer, this.#facts(), nowMs);
+        this.#heal.onLost(peer, { ...this.#facts(), ...before.leadership }, nowMs);
       } else if (to === 'up' && this.#heal.isLost(peer)) {
         this.#heal.onBack(peer, this.#matrix.advert(peer)?.heard ?? [], nowMs);
       }
     }
   }
 
+  /** The moment of the peer's last frame. If the peer has led, it may have a successor by now. */
+  #beforeLossOf(peer: NodeId, nowMs: number): Past {
+    return this.#leaderships.at(Math.max(this.#met.get(peer) ?? nowMs, nowMs - maxLookBackMs));
+  }
+
   /** A split's record begins with the first lost link, which the last advert may already have reported. */
-  #begin(peer: NodeId, silenceMs: number, closed: boolean): void {
+  #begin(peer: NodeId, silenceMs: number, closed: boolean, nowMs: number): void {
     const [node, atMs, isNew] = [this.#options.self, this.#ports.clock.unixMs(), this.history.open === undefined];
-    if (isNew) this.#openRecord();
+    if (isNew) this.#openRecord(nowMs);
     this.history.note({ kind: 'lost', peer, silenceMs, closed }, atMs);
     if (isNew && this.#matrix.advert(node)?.heard.includes(peer) === false)
       this.history.note({ kind: 'edge', node, peer, heard: false }, atMs);
@@ -509,8 +551,9 @@ export class Partition {
   }
 
   /** A node that only watches a split takes notes too, because it may be the leader that reports it. */
-  #openRecord(): void {
+  #openRecord(nowMs: number): void {
     this.history.begin(this.#ports.clock.unixMs());
+    this.history.beganBy(this.#leaderships.at(nowMs), this.#options.self);
     if (!this.#heal.isActive) this.#notes = this.#newNotes();
   }
 

@@ -70,6 +70,9 @@ interface Peer {
   hasMet: boolean;
 }
 
+/** The leader and its term before a loss, and the time of that loss. */
+type Beginning = Pick<HealFacts, 'leader' | 'term' | 'unixMs'>;
+
 /** One heal, from the first lost link until the leader declares it finished. */
 interface Course {
   /** Counts the heals of this node. */
@@ -174,7 +177,7 @@ export class Heal {
         });
   }
 
-  onLost(peer: NodeId, facts: HealFacts, nowMs: number): void {
+  onLost(peer: NodeId, facts: Beginning, nowMs: number): void {
     const state = this.#peers.get(peer);
     if (state === undefined || state.way === 'lost') return;
     if (this.#course !== undefined && this.#course.backMs !== undefined) this.#course.relapses++;
@@ -252,7 +255,7 @@ export class Heal {
     return ready;
   }
 
-  #begin(facts: HealFacts, nowMs: number): void {
+  #begin(facts: Beginning, nowMs: number): void {
     this.#course ??= {
       number: ++this.#count,
       startMs: nowMs,

@@ -105,6 +105,10 @@ export class PartitionNetwork {
             () => this.#now,
           ),
           members: () => this.#view(id).members,
+          leadership: () => {
+            const { leader, term } = this.#view(id);
+            return leader && { leader, term };
+          },
           view: () => this.#view(id),
           clock: { monotonicMs: () => this.#now.ms, unixMs: () => this.#now.unixMs },
           random,

@@ -198,6 +198,7 @@ const floors: Readonly<Record<string, number>> = {
   'snapshots-are-whole': 30,
   'sound-agents-recover': 4,
   'sound-certificate': 1,
+  'split-records-are-true': 2,
   'starts-in-time': 700,
   'state-machine-safety': 10_000,
   'still-usable': 10,
