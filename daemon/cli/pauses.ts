@@ -1,19 +1,24 @@
 /** The times without an acknowledged write in a span of time. */
 export interface PauseFigures {
   readonly longestMs: number;
-  /** Time that counts against an error budget: the longest pause, and all others that were no usual ones. */
+  /** Time that counts against an error budget: the pauses that were no usual ones, and one that was expected. */
   readonly downMs: number;
 }
 
 /** Measures the pauses between the acknowledged writes of all clients together. */
 export class Pauses {
   readonly #usualMs: number;
+  readonly #isOneExpected: boolean;
   #lastMs: number;
   #longestMs = 0;
   #unusualMs = 0;
 
-  /** @param usualMs the longest pause that the clients' own pace and their distance explain. */
-  constructor(usualMs: number, nowMs: number) {
+  /**
+   * @param usualMs the longest pause that the clients' own pace and their distance explain.
+   * @param isOneExpected true if a fault must cause a pause. Then the longest one counts, however short it is.
+   */
+  constructor(usualMs: number, nowMs: number, isOneExpected = true) {
+    this.#isOneExpected = isOneExpected;
     this.#usualMs = usualMs;
     this.#lastMs = nowMs;
   }
@@ -29,7 +34,7 @@ export class Pauses {
   at(nowMs: number): PauseFigures {
     const openMs = nowMs - this.#lastMs;
     const longestMs = Math.max(this.#longestMs, openMs);
-    const downMs = Math.max(longestMs, this.#unusualMs + (openMs > this.#usualMs ? openMs : 0));
+    const downMs = Math.max(this.#isOneExpected ? longestMs : 0, this.#unusualMs + (openMs > this.#usualMs ? openMs : 0));
     return { longestMs: Math.round(longestMs), downMs: Math.round(downMs) };
   }
 }

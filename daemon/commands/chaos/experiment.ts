@@ -58,7 +58,9 @@ export async function experiment(kind: string, words: readonly string[], flags: 
   const doors = members.filter(({ voter }) => voter).map(({ http }) => session.at(http, requestMs));
   let watch: WriteWatch | undefined;
   try {
-    const started = await WriteWatch.start(session.http, doors, key, `${kind} ${nodes.join(',')} for ${durationText(flags.for)}`);
+    const value = `${kind} ${nodes.join(',')} for ${durationText(flags.for)}`;
+    const hits = targets.some(({ status }) => status?.role === 'leader') ? 'leader' : 'followers';
+    const started = await WriteWatch.start({ cluster: session.http, nodes: doors, key, value, hits });
     watch = started;
     const limit = `${(allowedMs / 1000).toFixed(1)} s without writes (${percentText(flags.budget)} of a month's error budget)`;
     if (printer.format === 'table') printer.note(`For ${durationText(flags.for)}, or until ${limit}. Any key takes the fault back.`);
@@ -81,9 +83,10 @@ export async function experiment(kind: string, words: readonly string[], flags: 
     const missing = ending === 'signal' ? null : await notReady(targets, key, session);
     const { longestMs, downMs } = started.figures;
     const share = budgetShare(downMs, flags.objective);
-    printer.value(
-      { kind, nodes, ended: ending, lastedMs, longestMs, downMs, budgetShare: share, notReady: missing },
-      () => `${downMs} ms without writes, the longest pause ${longestMs} ms: ${percentText(share)} of a month's error budget`,
+    printer.value({ kind, nodes, ended: ending, lastedMs, longestMs, downMs, budgetShare: share, notReady: missing }, () =>
+      downMs === 0
+        ? `no time without writes; at most ${longestMs} ms passed between two of them`
+        : `${downMs} ms without writes, the longest pause ${longestMs} ms: ${percentText(share)} of a month's error budget`,
     );
     if (missing === null) throw interrupted();
     if (missing.length > 0)

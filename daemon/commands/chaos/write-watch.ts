@@ -1,12 +1,28 @@
-import { ApiError, type Http, pause } from '../../cli/http.ts';
+import { type Http, pause } from '../../cli/http.ts';
 import { type PauseFigures, Pauses } from '../../cli/pauses.ts';
 
 /** Time between two writes of all nodes together. */
 const everyMs = 25;
-/** A pause is a usual one up to this, plus the time of a write before the fault. */
-const usualMs = 150;
+/**
+ * A pause is a usual one up to this, plus the time of a write before the fault. A leader that loses followers goes on,
+ * but waits for each write of the slowest ones that are left.
+ */
+const usualMs = { leader: 150, followers: 1000 };
 
-/** Writes a key through every node in turn, to measure for how long no node acknowledges a write. */
+interface Watched {
+  /** Goes on at any node that serves. */
+  readonly cluster: Http;
+  readonly nodes: readonly Http[];
+  readonly key: string;
+  readonly value: string;
+  /** The nodes that get the fault. */
+  readonly hits: keyof typeof usualMs;
+}
+
+/**
+ * Writes a key through every node in turn, to measure for how long no node acknowledges a write. No write waits for the
+ * one before it, because then slow writes would look like pauses.
+ */
 export class WriteWatch {
   readonly #pauses: Pauses;
   readonly #stopping = new AbortController();
@@ -16,15 +32,16 @@ export class WriteWatch {
   }
 
   /** @throws ApiError if the cluster takes no writes even now. */
-  static async start(cluster: Http, nodes: readonly Http[], key: string, value: string): Promise<WriteWatch> {
+  static async start({ cluster, nodes, key, value, hits }: Watched): Promise<WriteWatch> {
     const put = (http: Http): Promise<unknown> => http.request('PUT', `/v1/kv/${encodeURIComponent(key)}`, { body: { value } });
     // The first write also opens a connection.
     await put(cluster);
     const beganMs = performance.now();
     await put(cluster);
     const nowMs = performance.now();
-    const watch = new WriteWatch(new Pauses(usualMs + nowMs - beganMs, nowMs));
-    for (const [i, node] of nodes.entries()) void watch.#keepWriting(() => put(node), nowMs + i * everyMs, nodes.length * everyMs);
+    const watch = new WriteWatch(new Pauses(usualMs[hits] + nowMs - beganMs, nowMs, hits === 'leader'));
+    // This machine may not reach all nodes at the addresses that the cluster has for them.
+    void watch.#keepWriting([...nodes, cluster].map((http) => () => put(http)));
     return watch;
   }
 
@@ -36,18 +53,13 @@ export class WriteWatch {
     this.#stopping.abort();
   }
 
-  async #keepWriting(put: () => Promise<unknown>, firstMs: number, periodMs: number): Promise<void> {
+  async #keepWriting(puts: readonly (() => Promise<unknown>)[]): Promise<void> {
     const { signal } = this.#stopping;
-    for (;;) {
-      await pause(periodMs - ((performance.now() + periodMs - firstMs) % periodMs), signal);
-      if (signal.aborted) return;
-      try {
-        await put();
-        this.#pauses.onWritten(performance.now());
-      } catch (error) {
-        // Any other error is the interruption of the command.
-        if (!(error instanceof ApiError)) return;
-      }
+    const onWritten = (): void => this.#pauses.onWritten(performance.now());
+    for (let turn = 0; !signal.aborted; turn++) {
+      // A write that fails shows only as a pause.
+      puts[turn % puts.length]?.().then(onWritten, () => {});
+      await pause(everyMs, signal);
     }
   }
 }

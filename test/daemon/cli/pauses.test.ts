@@ -12,6 +12,13 @@ describe('pauses between acknowledged writes', () => {
     expect(after(10, 90, 100).at(105)).to.deep.equal({ longestMs: 80, downMs: 80 });
   });
 
+  it('cost nothing if they are all usual, and no fault had to cause one', () => {
+    const pauses = new Pauses(100, 0, false);
+    pauses.onWritten(80);
+
+    expect(pauses.at(90)).to.deep.equal({ longestMs: 80, downMs: 0 });
+  });
+
   it('add up if they are longer than usual', () => {
     expect(after(300, 400, 900).at(910)).to.deep.equal({ longestMs: 500, downMs: 800 });
   });

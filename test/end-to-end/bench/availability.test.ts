@@ -5,7 +5,7 @@ import type { HaFigures } from '../../../daemon/bench/ha.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { json, until } from '../../support/polling.ts';
 import { executable, quorate } from '../../support/processes/executable.ts';
-import { ProcessCluster } from '../../support/processes/process-cluster.ts';
+import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';
 
 describe('end to end: bench ha @soak', function () {
   this.timeout(240_000);
@@ -20,6 +20,23 @@ describe('end to end: bench ha @soak', function () {
     expect(Math.min(figures.library.requests, figures.http.requests)).to.be.above(20);
     expect(figures.notes).to.include(`the state version rose from ${newestVersion - 1} to ${newestVersion}`);
     expect(figures.budgetShare).to.equal(figures.downMs / 259_200);
+  });
+});
+
+describe('end to end: chaos that spares a majority', function () {
+  this.timeout(120_000);
+
+  it('counts no time without writes', async () => {
+    const cluster = await ProcessCluster.up(3, '--allow-chaos', ...steady);
+    try {
+      const { stdout } = await quorate('--endpoints', cluster.endpoints.join(','), 'chaos', 'cut', 'follower', '--for', '1s', '-o', 'json');
+
+      // A busy machine may stall all writes for a second, which is such a time.
+      const { downMs, longestMs } = JSON.parse(stdout) as { downMs: number; longestMs: number };
+      expect(downMs === 0 || longestMs > 1000, stdout).to.equal(true);
+    } finally {
+      await cluster.down();
+    }
   });
 });
 
