@@ -24,7 +24,7 @@ import { TaskPage } from './pages/task.tsx';
 import { Tasks } from './pages/tasks.tsx';
 import { notice } from './parts/actions.tsx';
 import { Brand, Command, Heading, textIn } from './parts/basics.tsx';
-import { healthOf } from './parts/health.ts';
+import { healthOf, lossOfMajority } from './parts/health.ts';
 import { useNeeds } from './parts/needs.tsx';
 import { clock, sentence } from './words.ts';
 
@@ -173,10 +173,11 @@ function Trouble() {
         ))}
       </p>
     );
-  const isCutOff = state === 'live' && (reach.value?.state === 'minority' || reach.value?.state === 'no_quorum');
-  return !isCutOff || place.value.page === 'now' || place.value.page === 'cluster' ? null : (
+  const removal = own?.removed === true && { title: `${own.name} is no longer a member.`, detail: 'It learns nothing new.' };
+  const trouble = state === 'live' && (removal || (reach.value && lossOfMajority(reach.value)));
+  return !trouble || place.value.page === 'now' || place.value.page === 'cluster' ? null : (
     <p class="banner" role="alert">
-      <b>{own?.name} is cut off from the majority.</b> It takes no writes, and this page may be out of date.
+      <b>{trouble.title}</b> {trouble.detail}
     </p>
   );
 }

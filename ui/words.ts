@@ -1,6 +1,8 @@
 import { nounFor, secondsText } from '../src/core/words.ts';
 
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
+/** Never rounds an amount to 0. */
+const small = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
 
 export const number = (value: number): string => value.toLocaleString('en');
 
@@ -41,13 +43,13 @@ export const bytes = (count: number): string =>
 export const fileSize = (count: number): string =>
   count < 1024 ? counted(count, 'byte') : count < 2 ** 20 ? `${(count / 1024).toFixed(1)} KiB` : `${(count / 2 ** 20).toFixed(1)} MiB`;
 
+const dollars = (amount: number): string => `$${amount > 0 && amount < 0.01 ? small.format(amount) : amount.toFixed(2)}`;
+
 /** Formats the usage of an attempt: `$0.42 · 12.3K tokens`. */
 export const cost = (usage: Readonly<Record<string, number>> = {}): string =>
   Object.entries(usage)
     .toSorted(([a], [b]) => Number(b === 'usd') - Number(a === 'usd'))
-    .map(([unit, amount]) =>
-      unit === 'usd' ? `$${amount.toFixed(amount > 0 && amount < 0.01 ? 4 : 2)}` : `${compact.format(amount)} ${unit}`,
-    )
+    .map(([unit, amount]) => (unit === 'usd' ? dollars(amount) : `${(amount < 1 ? small : compact).format(amount)} ${unit}`))
     .join(' · ');
 
 /** Only the first unit, for narrow places. */

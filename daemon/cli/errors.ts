@@ -83,7 +83,8 @@ export const exitCodeOf = (code: string, status?: number): ExitCode => byFailure
 
 const advice: Readonly<Record<string, string>> = {
   no_leader: 'wait for an election, then see `quorate status`',
-  no_quorum: 'restart nodes until a majority runs (`quorate status` shows them), or read keys and tasks with --consistency local',
+  no_quorum:
+    'the network is split, or nodes are down: `quorate partition status` shows the sides; name a node of a side with a majority in --endpoints, or read keys and tasks with --consistency local',
   unavailable: 'run `quorate doctor`, or name other nodes with --endpoints',
   overloaded: 'retry in a moment',
   version_mismatch: 'read the key again and retry with its version',

@@ -1,3 +1,4 @@
+import { majority } from '../../src/core/quorum.ts';
 import { counted } from '../../src/core/words.ts';
 import type { Status } from '../cli/answers/status.ts';
 import { CliError, type ExitCode, exitCodes } from '../cli/errors.ts';
@@ -144,6 +145,14 @@ function missedJoining(asked: Status, views: readonly MemberView[]): string | un
   return name && `${name} has missed that ${asked.name} joined: restart ${name} with \`--join ${quoted(own.http)}\`, without a token`;
 }
 
+/** If a majority answers this command, the voters run, and only their links are at fault. */
+function quorumAdvice(views: readonly MemberView[]): string {
+  const voters = views.filter(({ voter }) => voter);
+  return voters.filter(({ status }) => status !== undefined).length >= majority(voters.length)
+    ? 'the network is split: restore the links between the sides that `quorate partition status` shows'
+    : 'restart the nodes that do not answer; if they are gone for good, see docs/operations.md, "When a majority is lost"';
+}
+
 /** Checks whether the cluster serves, as far as the asked node knows. */
 function serviceChecks(asked: Status, views: readonly MemberView[]): readonly Check[] {
   const leader = asked.members.find(({ nodeId }) => nodeId === asked.leader?.nodeId);
@@ -163,8 +172,7 @@ function serviceChecks(asked: Status, views: readonly MemberView[]): readonly Ch
       name: 'quorum',
       ok: !isCutOff(asked),
       detail: isCutOff(asked) ? `${asked.name} reaches no majority of the voters` : `${asked.name} reaches a majority of the voters`,
-      next:
-        elsewhere ?? 'restart the nodes that do not answer; if they are gone for good, see docs/operations.md, "When a majority is lost"',
+      next: elsewhere ?? quorumAdvice(views),
       exitCode: exitCodes.unavailable,
     },
     {

@@ -46,6 +46,8 @@ function drawSpan({ fromUs, toUs, state, term }: Span, name: string, { x, time }
   const from = x(fromUs);
   const width = Math.max(x(toUs) - from, 0.5);
   const when = `from ${time(fromUs)} to ${time(toUs)}`;
+  if (state === 'unknown')
+    return element('rect', { class: 'unknown', x: from, y: band, width, height: bandHeight }, hint(`${name} unknown ${when}`));
   if (state === 'down' || state === 'silent') {
     const words = `${name} ${state === 'down' ? 'down' : 'not heard'} ${when}`;
     return element('rect', { class: 'down', x: from, y: band + 7, width, height: bandHeight - 14 }, hint(words));

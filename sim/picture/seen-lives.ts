@@ -9,6 +9,8 @@ export interface Seen {
   /** The first time at which the leader of each term was known. */
   readonly terms: ReadonlyMap<number, { readonly atMs: number; readonly leader: string }>;
   readonly splits: readonly SplitRecord[];
+  /** The splits before this time are unknown, as are those before the node's start. */
+  readonly sinceMs: number;
   /** Ends of the times of which nothing is known, by their beginnings. */
   readonly outages: ReadonlyMap<number, number>;
 }
@@ -16,11 +18,12 @@ export interface Seen {
 type Change = { readonly atMs: number } & (
   | { readonly kind: 'leader'; readonly leader: string | undefined; readonly term: number }
   | { readonly kind: 'edge'; readonly node: string; readonly peer: string; readonly heard: boolean }
-  | { readonly kind: 'heal' | 'lost' | 'back' }
+  | { readonly kind: 'heal' | 'lost' | 'back' | 'begin' }
 );
 
-function changesOf({ own, terms, splits, outages }: Seen): Change[] {
+function changesOf({ own, terms, splits, sinceMs, outages }: Seen): Change[] {
   const changes: Change[] = [...terms].map(([term, { atMs, leader }]) => ({ kind: 'leader', atMs, leader, term }));
+  changes.push({ kind: 'begin', atMs: sinceMs });
   for (const [fromMs, toMs] of outages) changes.push({ kind: 'lost', atMs: fromMs }, { kind: 'back', atMs: toMs });
   for (const { happenings, endMs, sides } of splits) {
     const near = sides.find((side) => side.includes(own)) ?? [own];
@@ -37,10 +40,11 @@ function changesOf({ own, terms, splits, outages }: Seen): Change[] {
 
 /**
  * Turns the knowledge of one node into the marks that the simulator would record, from `earliestMs` or its beginning.
- * A node that it doesn't hear is `silent`, because a crash and a cut link look the same from there.
+ * A node that it doesn't hear is `silent`, because a crash and a cut link look the same from there. All nodes are
+ * `unknown` in the times of which it has no record.
  */
 export function livesOf(seen: Seen, earliestMs: number, toMs: number): Lives & { readonly fromMs: number } {
-  const { own, nodes } = seen;
+  const { own, nodes, sinceMs } = seen;
   const changes = changesOf(seen);
   const fromMs = Math.min(toMs - 1000, Math.max(earliestMs, changes[0]?.atMs ?? toMs));
   const marks: Mark[] = [];
@@ -59,9 +63,10 @@ export function livesOf(seen: Seen, earliestMs: number, toMs: number): Lives & {
     } else if (change.kind === 'heal') {
       cut.clear();
       mark('heal', 0);
-    } else isLost = change.kind === 'lost';
+    } else if (change.kind !== 'begin') isLost = change.kind === 'lost';
+    const isUnknown = isLost || change.atMs < sinceMs || term === 0;
     for (const [i, node] of nodes.entries())
-      mark(isLost || cut.has(`${node} ${own}`) ? 'silent' : node === leader ? 'leader' : 'term', i, term);
+      mark(isUnknown ? 'unknown' : cut.has(`${node} ${own}`) ? 'silent' : node === leader ? 'leader' : 'term', i, term);
   }
   return { nodes, marks, fromMs, endUs: (toMs - fromMs) * 1000 };
 }

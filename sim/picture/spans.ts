@@ -1,10 +1,10 @@
 import type { Mark } from '../trace.ts';
 
-/** A time span in which a node was up in one term, perhaps as its leader, or was down or not heard. */
+/** A time span in which a node was up in one term, perhaps as its leader, or was down, not heard or unknown. */
 export interface Span {
   readonly fromUs: number;
   readonly toUs: number;
-  readonly state: 'up' | 'leader' | 'down' | 'silent';
+  readonly state: 'up' | 'leader' | 'down' | 'silent' | 'unknown';
   readonly term: number;
 }
 
@@ -34,7 +34,7 @@ export function spansOf(marks: readonly Mark[], node: number, endUs: number): Sp
     if (of !== node) continue;
     if (kind === 'start') become(atUs, 'up', current.term);
     else if (kind === 'crash') become(atUs, 'down', current.term);
-    else if (kind === 'silent') become(atUs, 'silent', current.term);
+    else if (kind === 'silent' || kind === 'unknown') become(atUs, kind, current.term);
     else if (kind === 'term') become(atUs, 'up', x);
     else if (kind === 'leader') become(atUs, 'leader', x);
   }

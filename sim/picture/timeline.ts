@@ -21,6 +21,7 @@ export interface WorkBar {
 }
 
 export const workStyle = `
+.unknown{fill:transparent;stroke:#9aa2b3;stroke-dasharray:3 3}
 .w-running{fill:#77aadd}.w-success{fill:#7ccbb0}.w-failure{fill:#ee8866}.w-other{fill:#c3c8d2}.w-name{font-size:11px;fill:#10141c;pointer-events:none}`;
 
 const outcomes = { running: 'is running', success: 'succeeded', failure: 'failed', other: 'was returned' };

@@ -2,9 +2,11 @@ import { type Signable, maxBatch, signBatch } from '../byzantine/certificates/at
 import type { Ballot, Expiry } from '../byzantine/ballots/ballot.ts';
 import { encodeCertificate } from '../byzantine/certificates/certificate.ts';
 import { encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
+import type { ProposalId } from '../byzantine/proposal.ts';
 import { byzantineQuorum } from '../byzantine/quorum.ts';
 import type { Memory, EngineReady } from '../byzantine/ready.ts';
 import { defined } from '../core/assert.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import type { Certificates, Certified } from './certificates.ts';
 import type { VoteContext } from './context.ts';
 import type { EarlyRecords } from './early-records.ts';
@@ -32,6 +34,8 @@ const maxSpreads = 6;
 const maxPayloadsAsked = 256;
 /** How long the others may ignore a vote whose time is up, before this node drops it. */
 const maxIgnoredMs = 600_000;
+/** Limit of the late ballots that a node remembers, in memory. */
+const maxLateBallots = 1000;
 
 interface ToSign {
   readonly instance: Instance;
@@ -44,6 +48,7 @@ interface ToSign {
  */
 export class Engines {
   readonly #parts: EnginesParts;
+  readonly #lateChoices = new BoundedMap<ProposalId, number>(maxLateBallots);
 
   constructor(parts: EnginesParts) {
     this.#parts = parts;
@@ -122,9 +127,24 @@ export class Engines {
     const { open, early, certificates } = this.#parts;
     const { id } = certified.certificate.proposal;
     const instance = open.get(id);
-    if (instance !== undefined) open.end(instance);
+    if (instance !== undefined) {
+      this.#noteIfLate(instance, certified);
+      open.end(instance);
+    }
     early.take(id);
     certificates.add(certified);
+  }
+
+  /** The choice in this node's ballot, if the others have ended the vote without it. */
+  lateChoiceOf(id: ProposalId): number | undefined {
+    return this.#lateChoices.get(id);
+  }
+
+  /** A certificate leaves out ballots that it doesn't need. But a node that took part has seen all that it has. */
+  #noteIfLate({ proposal, choice, engine, ballots }: Instance, { certificate }: Certified): void {
+    const own = engine?.ownBallot?.voter;
+    if (choice === undefined || own === undefined || certificate.ballots.some(({ ballot }) => ballot.voter === own)) return;
+    if (certificate.ballots.some(({ ballot }) => ballots[ballot.voter] === undefined)) this.#lateChoices.set(proposal.id, choice);
   }
 
   /** Handles an engine's outstanding work. Returns the things to sign. */

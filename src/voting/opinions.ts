@@ -171,7 +171,9 @@ export class Opinions {
     const instance = open.get(id);
     const refuse = (...why: Parameters<typeof failure>): void => done({ ok: false, failure: failure(...why) });
     if (instance === undefined) {
-      return certificates.has(id) ? refuse('wrong_state', 'the vote is over') : refuse('not_found', `there is no vote ${id}`);
+      return certificates.has(id)
+        ? refuse('wrong_state', 'the vote is over, so the ballot came too late')
+        : refuse('not_found', `there is no vote ${id}`);
     }
     const { options, items } = instance.proposal.proposal;
     if (items.length > 1)

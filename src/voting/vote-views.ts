@@ -71,6 +71,8 @@ export interface VoteView {
   readonly quorum: number;
   /** `choice` is null for an abstention. */
   readonly ballots: readonly { readonly node: string; readonly choice: string | null }[];
+  /** The choice in this node's ballot, if that came too late to count. */
+  readonly lateBallot?: string | undefined;
   readonly certificate: Certificate | undefined;
 }
 

@@ -337,10 +337,8 @@ export class Voting {
     for (const instance of first < 0 ? [] : open.slice(first))
       for (const item of instance.proposal.proposal.items.keys())
         yield openView(instance, this.configuration, item, this.#ports.clock.monotonicMs());
-    for (const certificate of this.#certificates.newestFirst(first < 0 ? from : undefined)) {
-      const configuration = this.configurationOf(certificate.attestation.epoch);
-      for (const item of certificate.proposal.proposal.items.keys()) yield certifiedView(certificate, configuration, item);
-    }
+    for (const certificate of this.#certificates.newestFirst(first < 0 ? from : undefined))
+      for (const item of certificate.proposal.proposal.items.keys()) yield this.#endedView(certificate, item);
   }
 
   /**
@@ -354,8 +352,14 @@ export class Voting {
     const instance = this.#open.get(proposal);
     const items = (certificate ?? instance)?.proposal.proposal.items.length ?? 0;
     if (item >= items) return undefined;
-    if (certificate !== undefined) return certifiedView(certificate, this.configurationOf(certificate.attestation.epoch), item);
+    if (certificate !== undefined) return this.#endedView(certificate, item);
     return instance && openView(instance, this.configuration, item, this.#ports.clock.monotonicMs());
+  }
+
+  #endedView(certificate: Certificate, item: number): VoteView {
+    const view = certifiedView(certificate, this.configurationOf(certificate.attestation.epoch), item);
+    const late = this.#engines.lateChoiceOf(view.proposal);
+    return late === undefined ? view : { ...view, lateBallot: view.options[late] };
   }
 
   /**

@@ -37,7 +37,8 @@ export type Queue = z.infer<typeof queueAnswer>;
 export type WaitingList = z.infer<typeof waitingAnswer>;
 export type Waiting = WaitingList['items'][number];
 export type Vote = z.infer<typeof voteAnswer>;
-export type Split = z.infer<typeof splitsAnswer>['items'][number];
+export type Splits = z.infer<typeof splitsAnswer>;
+export type Split = Splits['items'][number];
 /** Also the event `row`. */
 export type Reach = z.infer<typeof partitionAnswer>;
 

@@ -21,6 +21,8 @@ export interface Occasions<T> {
 /** A read that took long is repeated less often, so that a page never keeps a node busy. */
 const [restFactor, usualRestMs, minRestFactor] = [20, 3000, 4];
 const retryMs = 3000;
+/** Some changes have no event. An answer is read again so long after the log has grown, unless it is read sooner. */
+const afterCommitMs = 10_000;
 
 const isPassing = ({ status }: Refusal): boolean => status === 0 || status >= 429;
 
@@ -32,6 +34,7 @@ export class Reading<T> {
   #users = 0;
   #isStale = false;
   #isBusy = false;
+  #lastTookMs = 0;
   #endRest = (): void => {};
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -52,27 +55,39 @@ export class Reading<T> {
   }
 
   readonly #onNews = (topic: Topic): void => {
-    // A person waits to see its effect.
-    if (topic === 'action') this.#endRest();
+    if (topic === 'commit') {
+      if (this.#timer === undefined && this.#occasions.on.length > 0) this.#readAfter(afterCommitMs);
+      return;
+    }
+    // A person waits to see its effect, or what has happened meanwhile.
+    if (topic === 'action' || topic === 'connected') this.#endRest();
     else if (topic !== 'all' && !this.#occasions.on.includes(topic)) return;
     this.#isStale = true;
     if (!this.#isBusy) void this.#refresh();
   };
 
+  #readAfter(waitMs: number | undefined): void {
+    clearTimeout(this.#timer);
+    this.#timer = waitMs === undefined ? undefined : setTimeout(() => this.#onNews('all'), waitMs);
+  }
+
   async #refresh(): Promise<void> {
     const { againMs, gapMs = 500 } = this.#occasions;
     this.#isBusy = true;
-    // A new stream tells `all`, so nothing is missed meanwhile.
+    // A new stream tells `connected`, so nothing is missed meanwhile.
     while (this.#isStale && this.#users > 0 && !document.hidden && connection.peek().state === 'live') {
       this.#isStale = false;
-      clearTimeout(this.#timer);
+      this.#readAfter(undefined);
       const rest = new Promise<void>((resolve) => (this.#endRest = resolve));
       const beganMs = performance.now();
       const { data, error } = (this.read.value = await this.#attempt());
       const waitMs = error !== undefined && isPassing(error) ? retryMs : data === undefined ? undefined : againMs?.(data);
-      if (waitMs !== undefined) this.#timer = setTimeout(() => this.#onNews('all'), waitMs);
+      if (waitMs !== undefined) this.#readAfter(waitMs);
       const tookMs = performance.now() - beganMs;
-      const restMs = Math.max(gapMs, minRestFactor * tookMs, Math.min(usualRestMs, restFactor * tookMs));
+      // A single slow read may have met a pause of the node or of the network. Only two in a row show a costly one.
+      const costMs = Math.min(tookMs, this.#lastTookMs);
+      this.#lastTookMs = error === undefined ? tookMs : 0;
+      const restMs = Math.max(gapMs, minRestFactor * costMs, Math.min(usualRestMs, restFactor * tookMs));
       setTimeout(this.#endRest, restMs);
       await rest;
     }
@@ -89,6 +104,10 @@ export class Reading<T> {
     }
   }
 }
+
+/** True if the node has no such thing, or nothing can have that name. */
+export const isUnknown = <T>(read: Read<T>): read is Read<T> & { readonly error: Refusal } =>
+  read.error?.status === 404 || read.error?.status === 400;
 
 export function useReading<T>(reading: Reading<T>): Read<T> {
   useEffect(() => reading.follow(), [reading]);

@@ -1,4 +1,4 @@
-import type { Agent, Batch, Page, Queue, Split, Status, Task, Vote, WaitingList } from './answers.ts';
+import type { Agent, Batch, Page, Queue, Splits, Status, Task, Vote, WaitingList } from './answers.ts';
 import { findPage } from './paging.ts';
 import { type Occasions, Reading } from './reading.ts';
 import { get } from './request.ts';
@@ -10,12 +10,15 @@ const windowSize = 200;
 
 export const heldStates = ['running', 'assigned', 'cancelling'] as const;
 
-export const status = new Reading(() => get<Status>('/v1/status'), { on: ['member', 'links', 'divergence'], againMs: () => 30_000 });
+export const status = new Reading(() => get<Status>('/v1/status'), {
+  on: ['member', 'links', 'divergence'],
+  againMs: ({ isCatchingUp, disk }) => (isCatchingUp || disk.isHung ? 2000 : 30_000),
+});
 
-export const waiting = new Reading(() => get<WaitingList>('/v1/waiting'), {
+export const waiting: Reading<WaitingList> = new Reading(() => get<WaitingList>('/v1/waiting'), {
   on: ['task', 'queue', 'agent'],
-  // The end of a rest, a review and the note of a landing have no event.
-  againMs: ({ items }) => (items.some(({ gate }) => ['rest', 'review', 'landing'].includes(gate)) ? 10_000 : undefined),
+  // A stall and the end of a rest or of a budget's period are in no entry of the log.
+  againMs: ({ items }) => (items.length > 0 || countIn(queues.read.peek().data, ['running']) > 0 ? 10_000 : undefined),
 });
 
 export const queues = new Reading(() => findPage<Queue>('/v1/queues', {}, Infinity), { on: ['task', 'queue'] });
@@ -43,12 +46,12 @@ export const agents = new Reading(() => get<Page<Agent>>('/v1/agents', { limit: 
 
 export const held = new Reading(() => tasksIn(heldStates, { limit: windowSize }), { on: ['task', 'progress'] });
 
-export const splitOccasions: Occasions<Page<Split>> = {
+export const splitOccasions: Occasions<Splits> = {
   on: ['partition', 'links'],
   againMs: ({ items }) => (items.at(-1)?.endMs === null ? 5000 : undefined),
 };
 
-export const splits = new Reading(() => get<Page<Split>>('/v1/partition/history', { limit: 20 }), splitOccasions);
+export const splits = new Reading(() => get<Splits>('/v1/partition/history', { limit: 20 }), splitOccasions);
 
 /** The first tasks of each state together. `cursor` only says that there are more. */
 export async function tasksIn(

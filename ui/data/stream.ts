@@ -21,8 +21,11 @@ const kinds = [
   'row',
 ] as const;
 
-/** Kinds of news: events, a task's progress, a change of links or leaders, `all` after a gap, and an own `action`. */
-export type Topic = (typeof kinds)[number] | 'progress' | 'links' | 'all' | 'action';
+/**
+ * Kinds of news: events, a task's progress, a change of links or leaders, a `commit` of any kind, `all` after a gap in
+ * the events, a stream that has `connected`, and an own `action`.
+ */
+export type Topic = (typeof kinds)[number] | 'progress' | 'links' | 'commit' | 'all' | 'connected' | 'action';
 
 type Event = { readonly index: number; readonly ts: number } & (
   | TaskEvent
@@ -51,6 +54,7 @@ let skewMs = 0;
 export const nodeMs = (): number => Date.now() + skewMs;
 let lastIndex = 0;
 let lastLinks = '';
+let appliedAtRow: number | undefined;
 let lostMs: number | undefined;
 /** Cluster and release that served this page. */
 let source: string | undefined;
@@ -102,7 +106,7 @@ async function readStream(stop: AbortSignal): Promise<void> {
     connection.value = { state: 'live' };
     if (lostMs !== undefined) keep(journal.outages, lostMs, Date.now() + skewMs);
     lostMs = undefined;
-    tell('all');
+    tell('connected');
     const reader = body.pipeThrough(new TextDecoderStream()).getReader();
     const topics = new Set<Topic>();
     const parser = createParser({ onEvent: ({ data }) => topics.add(take(JSON.parse(data))) });
@@ -130,8 +134,10 @@ function take(event: Event): Topic {
   return 'task';
 }
 
-function takeRows(event: Reach & { readonly ts: number }): Topic {
-  const { rows, state, ts } = event;
+function takeRows(event: Reach & { readonly index: number; readonly ts: number }): Topic {
+  const { rows, state, index, ts } = event;
+  if ((appliedAtRow ?? index) !== index) tell('commit');
+  appliedAtRow = index;
   skewMs = ts - Date.now();
   reach.value = event;
   for (const { node, fresh, leader, term } of rows) if (fresh && leader === node) noteLeader(term, node, ts);

@@ -3,11 +3,12 @@ import type { Agent } from '../data/answers.ts';
 import { journal } from '../data/journal.ts';
 import { usePaged } from '../data/paging.ts';
 import { filtersIn, linkTo, linkToTasks, pairsIn } from '../data/place.ts';
-import { useRead, useReading } from '../data/reading.ts';
+import { isUnknown, useRead, useReading } from '../data/reading.ts';
 import { held, nameOf } from '../data/readings.ts';
 import { change, get } from '../data/request.ts';
 import { nowMs } from '../data/stream.ts';
 import { Action, Actions } from '../parts/actions.tsx';
+import { Unknown } from '../parts/activity.tsx';
 import { AgentLink, Card, Facts, Heading, Loaded, NoAgents, Pill, Table } from '../parts/basics.tsx';
 import { Filters } from '../parts/filters.tsx';
 import { isBlank, List } from '../parts/list.tsx';
@@ -64,6 +65,7 @@ const cellsOf = (agent: Agent) => [
 export function AgentPage({ id }: { readonly id: string }) {
   const path = `/v1/agents/${encodeURIComponent(id)}`;
   const read = useRead(id, () => get<Agent>(path), occasions);
+  if (isUnknown(read)) return <Unknown name={id} why={read.error.message} back="Agents" filter={{ agent: id }} />;
   const lead = read.data && (
     <>
       <Pill state={statusOf(read.data)} /> {doubtsAbout(read.data)}
@@ -148,7 +150,7 @@ function Reservations({ agent }: { readonly agent?: string }) {
   );
 }
 
-const heardOf = ({ lastSeenMs }: Agent): string => (lastSeenMs === null ? '' : `${elapsed(lastSeenMs)} ago`);
+const heardOf = ({ lastSeenMs }: Agent): string => (lastSeenMs === null ? 'unknown here' : `${elapsed(lastSeenMs)} ago`);
 
 /** The evidence for a suspicion, and the state of a breaker. */
 function doubtsAbout({ evidence, breaker, rest }: Agent): string {

@@ -57,7 +57,7 @@ export function Cluster() {
 export const dashboardOf = (http: string): string => (/^https?:\/\//.test(http) ? `${http}/ui/${location.hash}` : location.hash);
 
 function Nodes({ seen: { node: self, rows }, own: { members } }: { readonly seen: Reach; readonly own: Status }) {
-  const highest = Math.max(...rows.map(({ commitIndex }) => commitIndex));
+  const highest = Math.max(...rows.map(({ fresh, commitIndex }) => (fresh ? commitIndex : 0)));
   return (
     <Table
       heads={['Node', 'Role', 'Term', 'Committed']}
@@ -66,17 +66,23 @@ function Nodes({ seen: { node: self, rows }, own: { members } }: { readonly seen
       cells={({ node, fresh, leader, term, commitIndex, evidence, reachedByOthers }) => {
         const { http = '', voter } = members.find(({ name }) => name === node) ?? {};
         const doubt = evidence && `suspected after ${duration(evidence.silenceMs)} of silence${reachedByOthers ? '; others reach it' : ''}`;
+        const role = leader === node ? 'leader' : voter === false ? 'learner' : leader === undefined ? 'no_leader' : 'follower';
+        const unknown = <span class="quiet">unknown</span>;
         return [
           <div class="name">
             {node === self ? <span class="strong">{node}</span> : <a href={dashboardOf(http)}>{node}</a>}
             <span class="quiet">{node === self ? 'serves this page' : (doubt ?? http)}</span>
           </div>,
-          <Pill state={!fresh ? 'not_heard' : leader === node ? 'leader' : voter ? 'follower' : 'learner'} />,
-          term,
-          <span class="figure">
-            {commitIndex < highest && <span class="quiet">{number(highest - commitIndex)} behind · </span>}
-            {number(commitIndex)}
-          </span>,
+          <Pill state={fresh ? role : 'not_heard'} />,
+          fresh ? term : unknown,
+          fresh ? (
+            <span class="figure">
+              {commitIndex < highest && <span class="quiet">{number(highest - commitIndex)} behind · </span>}
+              {number(commitIndex)}
+            </span>
+          ) : (
+            unknown
+          ),
         ];
       }}
     />
@@ -84,14 +90,18 @@ function Nodes({ seen: { node: self, rows }, own: { members } }: { readonly seen
 }
 
 function Leaders({ seen: { node: own, rows } }: { readonly seen: Reach }) {
-  const past = useReading(splits).data?.items ?? [];
+  const past = useReading(splits).data;
   const toMs = nowMs.value + 1000;
   const { terms, outages } = journal;
-  const lives = livesOf({ own, nodes: rows.map(({ node }) => node), terms, outages, splits: past }, toMs - 3_600_000, toMs);
+  const nodes = rows.map(({ node }) => node);
+  const sinceMs = past?.sinceMs ?? toMs;
+  const lives = livesOf({ own, nodes, terms, outages, splits: past?.items ?? [], sinceMs }, toMs - 3_600_000, toMs);
   return (
-    <Card title="Leaders" aside={`as ${own} saw them, since ${clock(lives.fromMs)}`}>
+    <Card title="Leaders" aside={`as ${own} saw them, since ${clock(Math.max(lives.fromMs, sinceMs))}`}>
       <Picture draw={(width) => drawLeaders(lives, { fromMs: lives.fromMs, toMs, width, time: clock })} />
-      <Legend signs={{ running: 'leads; a colour for each term', follows: 'follows', silent: 'not heard', cut: 'links cut' }} />
+      <Legend
+        signs={{ running: 'leads; a colour for each term', follows: 'follows', silent: 'not heard', cut: 'links cut', unknown: 'unknown' }}
+      />
     </Card>
   );
 }

@@ -7,7 +7,7 @@ import { filtersIn, linkTo } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { hasTooFewVoters, lacksBallot, nameOf, status, voteOccasions, waiting } from '../data/readings.ts';
 import { get, Refusal } from '../data/request.ts';
-import { nowMs } from '../data/stream.ts';
+import { nowMs, reach } from '../data/stream.ts';
 import { BallotActions, Download } from '../parts/actions.tsx';
 import { Card, Command, Empty, Facts, Heading, Loaded, Pill, Table, Text, toneOf } from '../parts/basics.tsx';
 import { useChange } from '../parts/change.tsx';
@@ -196,13 +196,17 @@ function Ballots({ vote }: { readonly vote: Vote }) {
   );
   const ballotOf = (node: string) => {
     const choice = shown.ballots.find((ballot) => ballot.node === node)?.choice;
-    if (choice === undefined) return <span class="quiet">{vote.state === 'open' ? 'none yet' : 'none known here'}</span>;
+    if (node === own?.name && vote.lateBallot !== undefined) return <span class="quiet">{vote.lateBallot}, which came too late</span>;
+    if (choice === undefined) return <span class="quiet">{vote.state === 'open' ? 'none known here yet' : 'none in the certificate'}</span>;
     return choice === null ? <Pill state="abstains" /> : <span class={`pill ${toneOf(choice)}`}>{choice}</span>;
   };
   return (
     <Card title="Ballots">
       <Picture draw={(width) => drawBallots(shown, width)} />
       <Table heads={['Node', 'Ballot']} items={nodes} keyOf={(node) => node} cells={(node) => [node, ballotOf(node)]} />
+      {vote.state === 'open' && reach.value?.bftOk === false && (
+        <p class="remark">{own?.name} reaches too few voters. Its ballot counts only if it reaches the others before they decide.</p>
+      )}
       {own !== undefined && lacksBallot(vote) && (
         <div class="reason">
           <p class="quiet">Only the operator of {own.name} may cast its ballot.</p>

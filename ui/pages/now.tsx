@@ -1,5 +1,5 @@
 import type { Task } from '../data/answers.ts';
-import { linkTo } from '../data/place.ts';
+import { linkTo, linkToTasks } from '../data/place.ts';
 import { useReading } from '../data/reading.ts';
 import { agents, countIn, held, heldStates, queues, status, waiting } from '../data/readings.ts';
 import { connection, reach } from '../data/stream.ts';
@@ -101,8 +101,12 @@ function Working() {
             <WorkTable
               tasks={items.toSorted((a, b) => (a.agent ?? '').localeCompare(b.agent ?? '', 'en', { numeric: true })).slice(0, maxWorking)}
             />
-          ) : up.length === 0 ? (
+          ) : page?.items.length === 0 ? (
             <NoAgents />
+          ) : page === undefined || all === undefined ? (
+            <Empty title="No agent works" />
+          ) : up.length === 0 && page.cursor === undefined ? (
+            <Empty title="All agents are down">{pending > 0 && `With ${counted(pending, 'task')} pending.`}</Empty>
           ) : pending > 0 ? (
             <Empty title={`No agent works, with ${counted(pending, 'task')} pending`}>
               The page of <a href={linkTo('tasks')}>each task</a> says why it waits.
@@ -116,7 +120,7 @@ function Working() {
       </Loaded>
       {count > maxWorking && (
         <p class="pager">
-          <a href="#/tasks?state=running">All {number(count)} →</a>
+          <a href={linkToTasks({ state: heldStates.join() })}>All {number(count)} →</a>
         </p>
       )}
     </Card>

@@ -4,11 +4,11 @@ import type { Queue } from '../data/answers.ts';
 import { usePaged } from '../data/paging.ts';
 import { shownPeriod } from '../data/periods.ts';
 import { filtersIn, linkTo } from '../data/place.ts';
-import { useRead } from '../data/reading.ts';
+import { isUnknown, useRead } from '../data/reading.ts';
 import { change, get } from '../data/request.ts';
 import { failuresIn, useTrend } from '../data/stats.ts';
 import { Actions, PauseAction } from '../parts/actions.tsx';
-import { Activity } from '../parts/activity.tsx';
+import { Activity, Unknown } from '../parts/activity.tsx';
 import { Facts, Heading, Loaded, Pill, Table } from '../parts/basics.tsx';
 import { Filters, PeriodSwitch } from '../parts/filters.tsx';
 import { List } from '../parts/list.tsx';
@@ -82,6 +82,7 @@ export function Queues() {
 
 export function QueuePage({ id }: { readonly id: string }) {
   const read = useRead(id, () => get<Queue>(pathOf(id)), { on: ['task', 'queue'], againMs: () => 10_000 });
+  if (isUnknown(read)) return <Unknown name={id} why={read.error.message} back="Queues" filter={{ queue: id }} />;
   const queue = read.data;
   const lead = queue && (
     <>

@@ -1,13 +1,13 @@
 import type { Schedule, Task } from '../data/answers.ts';
 import { usePaged } from '../data/paging.ts';
 import { filtersIn, linkTo } from '../data/place.ts';
-import { useRead } from '../data/reading.ts';
+import { isUnknown, useRead } from '../data/reading.ts';
 import { status } from '../data/readings.ts';
 import { change, get, taskPath } from '../data/request.ts';
 import { hasEnded } from '../data/search.ts';
 import { nowMs } from '../data/stream.ts';
 import { Actions, PauseAction } from '../parts/actions.tsx';
-import { Activity } from '../parts/activity.tsx';
+import { Activity, Unknown } from '../parts/activity.tsx';
 import { Ago, Empty, Facts, Heading, Loaded, Pill, Progress, Table } from '../parts/basics.tsx';
 import { Filters } from '../parts/filters.tsx';
 import { List } from '../parts/list.tsx';
@@ -99,6 +99,7 @@ export function SchedulePage({ id }: { readonly id: string }) {
   const read = useRead(id, () => get<Schedule>(pathOf(id)), occasions);
   // The ids of its tasks begin with its name, which is in braces if the cluster has cells.
   const prefix = status.read.value.data?.cell === undefined ? `${id}@` : `{${id}}@`;
+  if (isUnknown(read)) return <Unknown name={id} why={read.error.message} back="Schedules" filter={{ prefix }} />;
   return (
     <>
       <Heading title={id} lead={read.data && <Pill state={stateOf(read.data)} />} back="Schedules">

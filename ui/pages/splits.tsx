@@ -1,5 +1,6 @@
 import { drawOwnSplit } from '../../sim/picture/split.ts';
-import type { Page, Split } from '../data/answers.ts';
+import { leadersText, pauseScope } from '../../src/contract/split-words.ts';
+import type { Split, Splits as SplitList } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
 import { splitOccasions } from '../data/readings.ts';
@@ -24,7 +25,7 @@ const sidesOf = ({ sides }: Split): string => sides.map((side) => side.join(', '
 const stateOf = ({ endMs }: Split): string => (endMs === null ? 'not_healed' : 'healed');
 
 export function Splits() {
-  const read = useRead('', () => get<Page<Split>>('/v1/partition/history'), splitOccasions);
+  const read = useRead('', () => get<SplitList>('/v1/partition/history'), splitOccasions);
   return (
     <>
       <Heading
@@ -32,11 +33,11 @@ export function Splits() {
         lead={`Lost nodes and cut links that ${reach.value?.node ?? 'this node'} has seen since its start, and how they healed.`}
       />
       <Loaded read={read}>
-        {({ items }) => {
+        {({ items, sinceMs = 0 }) => {
           const [newest, ...older] = items.toReversed();
           return newest === undefined ? (
             <section class="card">
-              <Empty title="No split so far" command="quorate dev partition 1">
+              <Empty title={`No split since ${date(sinceMs)}`} command="quorate dev partition 1">
                 Cut a node of a development cluster off, and watch. Then run quorate dev heal.
               </Empty>
             </section>
@@ -72,7 +73,7 @@ export function Splits() {
 }
 
 export function SplitPage({ id }: { readonly id: string }) {
-  const read = useRead(id, () => get<Page<Split>>('/v1/partition/history'), { on: ['partition', 'links'] });
+  const read = useRead(id, () => get<SplitList>('/v1/partition/history'), { on: ['partition', 'links'] });
   return (
     <>
       <Heading title={`Split ${id}`} back="Splits" />
@@ -92,7 +93,7 @@ export function SplitPage({ id }: { readonly id: string }) {
 
 function SplitCards({ split }: { readonly split: Split }) {
   const { node = '', rows = [] } = reach.value ?? {};
-  const { startMs, detectedMs, report } = split;
+  const { startMs, detectedMs, writesPausedMs = 0, happenings, omitted, report } = split;
   const endMs = split.endMs ?? Math.max(startMs, nowMs.value);
   const names = rows.map((row) => row.node);
   return (
@@ -105,11 +106,13 @@ function SplitCards({ split }: { readonly split: Split }) {
               Began: date(startMs),
               'Noticed after': detectedMs !== null && duration(detectedMs),
               Lasted: duration(endMs - startMs),
+              'Writes paused': writesPausedMs === 0 ? 'no' : `${duration(writesPausedMs)} ${pauseScope(happenings)}`,
             }}
           />
         </div>
         <Picture draw={(width) => drawOwnSplit(split, node, names, endMs, width)} />
         <Legend signs={{ running: 'leads; a colour for each term', dots: 'has lost a link' }} />
+        {omitted > 0 && <p class="quiet">The picture lacks the last {counted(omitted, 'event')}, which the node has not kept.</p>}
       </Card>
       {report !== null && <Report report={report} />}
     </>
@@ -117,17 +120,16 @@ function SplitCards({ split }: { readonly split: Split }) {
 }
 
 function Report({ report }: { readonly report: NonNullable<Split['report']> }) {
-  const { leaderBefore, leaderAfter, termBefore, termAfter, raft, tasks, gossip, bft, notes, discarded, durationMs } = report;
-  const terms = termBefore === termAfter ? `term ${termAfter}` : `term ${termBefore} → ${termAfter}`;
-  const leader =
-    leaderBefore === leaderAfter ? `${leaderAfter ?? 'none'} stayed` : `${leaderBefore ?? 'none'} gave way to ${leaderAfter ?? 'none'}`;
+  const { raft, tasks, gossip, bft, notes, discarded, durationMs } = report;
   return (
     <Card title="Heal report" aside={`whole ${duration(durationMs)} after the first link was back`}>
       <div class="wide">
         <Facts
           facts={{
-            Leader: `${leader}, ${terms}`,
+            Leader: leadersText(report),
             Log: `${counted(raft.caughtUpEntries, 'entry', 'entries')} caught up, ${number(raft.truncated.length)} truncated`,
+            Snapshots: raft.snapshots > 0 && `${number(raft.snapshots)} installed`,
+            'Late results': tasks.orphanResults > 0 && number(tasks.orphanResults),
             Tasks: `${number(tasks.requeued)} requeued, ${counted(tasks.kept, 'lease')} kept, ${number(tasks.fenced.length)} fenced`,
             Gossip: `${number(gossip.merged)} merged, ${counted(gossip.conflicts.length, 'conflict')}`,
             Votes: `${number(bft.resumed)} resumed, ${number(bft.decided)} decided, ${number(bft.expired)} expired`,
@@ -137,7 +139,7 @@ function Report({ report }: { readonly report: NonNullable<Split['report']> }) {
       {tasks.fenced.length > 0 && (
         <Table
           heads={['Fenced task', 'Went to', 'Fence']}
-          items={tasks.fenced.slice(0, 200)}
+          items={tasks.fenced}
           keyOf={({ task, oldFence }) => `${task} ${oldFence}`}
           cells={({ task, agent, oldFence, newFence }) => [
             <a href={linkTo('tasks', task)}>{task}</a>,

@@ -120,7 +120,7 @@ function Whole({ task }: { readonly task: Task }) {
 const readPast = (id: string): Promise<TaskHistory> => get(`/v1/history/tasks/${encodeURIComponent(id)}`);
 
 function Why({ task }: { readonly task: Task }) {
-  const { waitsFor, behind, approval } = task;
+  const { type, waitsFor, behind = 0, approval } = task;
   if (waitsFor === undefined) return null;
   // The card of a question says all, and has the field for the answer.
   const reasons = may('work', 'approve') ? waitsFor.filter(({ next }) => next?.startsWith('quorate answer ') !== true) : waitsFor;
@@ -136,15 +136,18 @@ function Why({ task }: { readonly task: Task }) {
         </div>
       ))}
       {waitsFor.length === 0 && (
-        <p>It is ready, and goes to an agent that claims work. {(behind ?? 0) > 0 && `It is behind ${counted(behind ?? 0, 'task')}.`}</p>
+        <p>
+          It is ready, and goes to an agent that claims tasks of the type {type}.{' '}
+          {behind > 0 && `It is behind at least ${counted(behind, 'task')}.`}
+        </p>
       )}
     </Card>
   );
 }
 
-function Changes({ task: { id, history } }: { readonly task: Task }) {
+function Changes({ task: { id, history, createdIndex } }: { readonly task: Task }) {
   return (
-    <Card title="Changes of state">
+    <Card title="Changes of state" aside={history[0]?.index === createdIndex ? undefined : `the last ${history.length}`}>
       <Table
         heads={['State', 'Time', 'Agent', 'Fence', 'Reason']}
         items={history.map((step, at) => ({ ...step, ...journal.steps.get(stepKey(id, step.index, step.state)), at }))}

@@ -2,11 +2,11 @@ import type { Task } from '../data/answers.ts';
 import { filtersIn, linkTo, linkWith, place } from '../data/place.ts';
 import { useRead, useReading } from '../data/reading.ts';
 import { countIn, heldStates, queues, tasksIn, waiting } from '../data/readings.ts';
-import type { Filter } from '../data/search.ts';
+import { type Filter, hasEnded } from '../data/search.ts';
 import { Card, Heading, Loaded, Progress, Since, TaskName, toneOf } from '../parts/basics.tsx';
 import { Filters, StateChips } from '../parts/filters.tsx';
 import { TaskTable } from '../parts/task-table.tsx';
-import { mainCost, number } from '../words.ts';
+import { mainCost, number, spaced } from '../words.ts';
 
 const fieldNames = ['search', 'label', 'type', 'agent', 'queue', 'batch', 'prefix', 'correlation', 'last', 'since', 'until'];
 /** Filters that links set. They get a field only then. */
@@ -58,7 +58,7 @@ function Board({ filter }: { readonly filter: Filter }) {
   const all = useReading(queues).data;
   // The node counts tasks by queue and state only.
   const isCounted = boardNames.every((name) => name === 'queue' || filter[name] === undefined);
-  const countOf = (of: readonly string[]): number | undefined => (isCounted ? countIn(all, of, queue) : undefined);
+  const countOf = (of: readonly string[]): number | undefined => (isCounted && all !== undefined ? countIn(all, of, queue) : undefined);
   return all !== undefined && countIn(all, states) === 0 ? null : (
     <div class="board">
       <Column of={['blocked']} filter={filter} countOf={countOf} />
@@ -85,16 +85,24 @@ function Column({ of, filter, countOf }: ColumnProps) {
     on: state === 'running' ? ['task', 'progress'] : ['task'],
     gapMs: 1000,
   });
-  const needing = new Set(useReading(waiting).data?.items.map(({ task }) => task));
-  const items = read.data?.items.filter(({ id }) => !needing.has(id)) ?? [];
+  const items = read.data?.items ?? [];
   const isCut = read.data?.cursor !== undefined;
-  const count = isCut ? (countOf(of)?.toLocaleString('en') ?? `${items.length}+`) : items.length;
+  const countText = (wanted: string): string => {
+    if (read.data === undefined) return '–';
+    const shown = items.filter((task) => task.state === wanted).length;
+    if (!isCut) return number(shown);
+    return countOf([wanted])?.toLocaleString('en') ?? (shown < columnSize ? number(shown) : `${shown}+`);
+  };
   return (
     <section class={`column ${toneOf(state)}`}>
       <h2>
-        <a href={linkWith({ state })}>
-          {state} <b>{count}</b>
-        </a>
+        {of
+          .filter((each) => each === state || items.some((task) => task.state === each))
+          .map((each) => (
+            <a href={linkWith({ state: each })}>
+              {spaced(each)} <b>{countText(each)}</b>
+            </a>
+          ))}
       </h2>
       <Loaded read={read}>
         {() => (
@@ -105,7 +113,7 @@ function Column({ of, filter, countOf }: ColumnProps) {
           </ul>
         )}
       </Loaded>
-      {isCut && <a href={linkWith({ state })}>See all</a>}
+      {(isCut || hasEnded(state)) && <a href={linkWith({ state: of.join() })}>{hasEnded(state) ? 'All, with the history' : 'See all'}</a>}
     </section>
   );
 }
@@ -129,12 +137,13 @@ function TaskCard({ task }: { readonly task: Task }) {
 }
 
 function NeedsColumn({ queue }: { readonly queue: string | undefined }) {
-  const items = useReading(waiting).data?.items.filter((item) => (queue ?? item.queue) === item.queue) ?? [];
+  const { data } = useReading(waiting);
+  const items = data?.items.filter((item) => (queue ?? item.queue) === item.queue) ?? [];
   return (
     <section class="column warn">
       <h2>
         <a href={linkTo('decisions')}>
-          needs you <b>{number(items.length)}</b>
+          needs you <b>{data === undefined ? '–' : `${number(items.length)}${data.isCut ? '+' : ''}`}</b>
         </a>
       </h2>
       <ul>

@@ -121,7 +121,14 @@ export function Loaded<T>({
   readonly read: Read<T>;
   readonly children: (data: T) => ComponentChildren;
 }) {
-  if (data !== undefined) return <>{children(data)}</>;
+  if (data !== undefined)
+    return (
+      <>
+        {/* Without a connection, a banner says so for the whole page. */}
+        {error !== undefined && connection.value.state === 'live' && <p class="remark">This may be out of date: {error.message}</p>}
+        {children(data)}
+      </>
+    );
   return (
     <>
       <GapNote gaps={error?.problem.gaps} />

@@ -54,7 +54,7 @@ export function BatchRows({ batch }: { readonly batch: Batch }) {
             <a href={linkWith({ state: 'disputed', find: undefined })}>Pick the answers</a>
           </p>
         )}
-        {batch.counts.running === 0 && !batch.paused && <Obstacle rows={read.data?.items ?? []} />}
+        {batch.counts.running === 0 && batch.counts.waiting > 0 && !batch.paused && <Obstacle batch={batch} />}
         <div class="row-tools">
           <Filters names={['find']} />
           <div class="actions">
@@ -77,10 +77,14 @@ export function BatchRows({ batch }: { readonly batch: Batch }) {
 }
 
 /** Says why the first waiting row doesn't start, for example because no worker is up. */
-function Obstacle({ rows }: { readonly rows: readonly Row[] }) {
-  const id = rows.find(({ state, disputed }) => state === 'pending' || (state === 'blocked' && !disputed))?.id;
-  const { data } = useRead(id ?? '', () => readTask(id), { on: [], againMs: () => 3000 });
-  const [reason] = data?.waitsFor ?? [];
+function Obstacle({ batch: { id: batch, disputed = 0 } }: { readonly batch: Batch }) {
+  const load = async () => {
+    const first = async (state: string, limit: number) => (await get<Page<Task>>('/v1/tasks', { batch, state, limit })).items;
+    const row =
+      (await first('pending', 1))[0] ?? (await first('blocked', Math.min(disputed + 1, 1000))).find(({ answers }) => answers === undefined);
+    return { row: await readTask(row?.id) };
+  };
+  const { id, waitsFor: [reason] = [] } = useRead(`${batch} ${disputed}`, load, { on: [], againMs: () => 5000 }).data?.row ?? {};
   return reason === undefined ? null : (
     <p class="remark">
       <b>No row is running.</b> <a href={linkTo('tasks', id)}>{id}</a>: {reason.detail}

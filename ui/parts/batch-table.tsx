@@ -1,3 +1,4 @@
+import { shownStateOf } from '../../src/contract/batch-state.ts';
 import { shareText } from '../../src/table/trial.ts';
 import type { Batch } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
@@ -6,9 +7,9 @@ import { counted, mainCost, shortId } from '../words.ts';
 import { Ago, Pill, Table } from './basics.tsx';
 import { Shares } from './shares.tsx';
 
-export function BatchState({ batch: { state, paused, counts, total, trialOf = total } }: { readonly batch: Batch }) {
-  if (state !== 'ended') return <Pill state={paused ? 'paused' : state} />;
-  return <Pill state={counts.succeeded === trialOf ? 'succeeded' : state} />;
+export function BatchState({ batch }: { readonly batch: Batch }) {
+  const { state, counts, total, trialOf = total } = batch;
+  return <Pill state={state === 'ended' && counts.succeeded === trialOf ? 'succeeded' : shownStateOf(batch)} />;
 }
 
 export const BatchShares = ({ batch: { counts, total, submitted } }: { readonly batch: Batch }) => (
@@ -35,6 +36,9 @@ export const BatchTable = ({ items }: { readonly items: readonly Batch[] }) => (
         <span class="quiet">
           {batch.trialOf === undefined ? counted(batch.total, 'row') : `a trial of ${shareText(batch)}`} · {batch.type}
         </span>
+        {batch.waitsFor?.map(({ detail }) => (
+          <span class="value">{detail}</span>
+        ))}
         {batch.state !== 'ended' && <FailedAttempts batch={batch} />}
       </div>,
       <BatchState batch={batch} />,

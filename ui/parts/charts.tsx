@@ -1,3 +1,5 @@
+import type * as z from 'zod';
+import type { allQueueStatsAnswer } from '../../src/contract/answers/queue-stats.ts';
 import { Reading, useReading } from '../data/reading.ts';
 import { countIn, queues } from '../data/readings.ts';
 import { get, send } from '../data/request.ts';
@@ -10,11 +12,11 @@ interface Point {
 
 const [minPoints, points] = [20, 60];
 
-const minutes = new Reading(
-  async () =>
-    (await get<{ minutes: { at: string; succeeded: number; mostWaiting: number }[] }>('/v1/queue-stats', { limit: 1000 })).minutes,
-  { on: ['task'], gapMs: 3000, againMs: () => 60_000 },
-);
+const minutes = new Reading(() => get<z.infer<typeof allQueueStatsAnswer>>('/v1/queue-stats', { limit: 1000 }), {
+  on: ['task'],
+  gapMs: 3000,
+  againMs: () => 60_000,
+});
 
 let before = { sum: 0, count: 0 };
 let samples: readonly Point[] = [];
@@ -35,9 +37,13 @@ const latencies = new Reading(
 );
 
 export function Charts() {
-  const all = useReading(minutes).data ?? [];
+  const stats = useReading(minutes).data;
+  // A node counts from the events that it has seen, so it knows no minute before its start.
+  const sinceMs = Math.max(0, ...(stats?.items ?? []).map(({ since }) => Date.parse(since)));
+  const all = stats?.minutes.filter(({ at }) => Date.parse(at) + 60_000 > sinceMs) ?? [];
+  const span = all.length < points ? `since ${clock(sinceMs)}` : 'in the last hour';
   const writes = useReading(latencies).data ?? [];
-  const waiting = countIn(useReading(queues).data, ['blocked', 'pending', 'retry_wait']);
+  const counts = useReading(queues).data;
   const series = (field: 'succeeded' | 'mostWaiting'): Point[] => all.map((each) => ({ atMs: Date.parse(each.at), value: each[field] }));
   const done = series('succeeded');
   const total = done.reduce((sum, { value }) => sum + value, 0);
@@ -48,15 +54,15 @@ export function Charts() {
       <Chart
         title="Done per minute"
         tone="good"
-        figure={number(done.at(-1)?.value ?? 0)}
-        about={`this minute · ${number(total)} in the last hour`}
+        figure={stats === undefined ? '–' : number(done.at(-1)?.value ?? 0)}
+        about={stats === undefined ? '' : `this minute · ${number(total)} ${span}`}
         series={done}
         format={number}
       />
       <Chart
         title="Waiting"
         tone="busy"
-        figure={number(waiting)}
+        figure={counts === undefined ? '–' : number(countIn(counts, ['blocked', 'pending', 'retry_wait']))}
         about="now · bars: the last hour"
         series={series('mostWaiting')}
         format={number}

@@ -37,12 +37,21 @@ export function useNeeds(): { readonly items: readonly Waiting[]; readonly open:
 }
 
 /** The node looks only at the oldest blocked tasks, and lists only so many. */
-export const MoreNeeds = () =>
-  useReading(waiting).data?.isCut === true ? (
-    <p class="quiet">
-      There may be more: too many tasks wait to look at them all. <a href="#/tasks?state=blocked">See the blocked tasks</a>
-    </p>
-  ) : null;
+export function MoreNeeds() {
+  const { items = [], cursor } = useReading(votes).data ?? {};
+  return (
+    <>
+      {useReading(waiting).data?.isCut === true && (
+        <p class="quiet">
+          There may be more: too many tasks wait to look at them all. <a href="#/tasks?state=blocked">See the blocked tasks</a>
+        </p>
+      )}
+      {cursor !== undefined && items.at(-1)?.state === 'open' && (
+        <p class="quiet">There may be more: only the newest {items.length} open votes are counted.</p>
+      )}
+    </>
+  );
+}
 
 /** Says what proves a decision: the log of one honest cluster, or a certificate that anyone can check. */
 export const Proof = ({ isVote }: { readonly isVote: boolean }) => <span class="proof">proof: {isVote ? 'certificate' : 'log'}</span>;

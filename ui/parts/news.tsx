@@ -44,7 +44,7 @@ export function News() {
         )}
       </Loaded>
       {recent.length > 0 && (
-        <Card title="Batches" aside={<a href={linkTo('batches')}>All batches</a>}>
+        <Card title="Batches" aside={<a href={linkTo('batches')}>{recent.length > maxShown && `The newest ${maxShown} · `}All batches</a>}>
           <BatchTable items={recent.slice(0, maxShown)} />
         </Card>
       )}

@@ -41,8 +41,20 @@ function FourCharts({ trend }: { readonly trend: Trend }) {
           about={failedShare === 0 ? '' : `${Number(failedShare.toPrecision(3))} %`}
           {...chartOf(failuresIn, number)}
         />
-        <Chart title="Waiting time" tone="busy" about="on average" {...chartOf(meanWaitMs, duration)} />
-        <Chart title="Cost" tone="warn" about={cost(otherUnits)} {...chartOf(amountIn, (amount) => cost({ [unit]: amount }))} />
+        <Chart
+          title="Waiting time"
+          tone="busy"
+          about="on average"
+          {...chartOf(meanWaitMs, duration)}
+          {...(total.ran === 0 && { figure: '–', about: 'no task has run' })}
+        />
+        <Chart
+          title="Cost"
+          tone="warn"
+          about={cost(otherUnits)}
+          {...chartOf(amountIn, (amount) => cost({ [unit]: amount }))}
+          {...(!Object.hasOwn(total.usage, unit) && { figure: '–', about: 'none reported' })}
+        />
       </div>
     </>
   );

@@ -2,13 +2,13 @@ import { useEffect, useState } from 'preact/hooks';
 import type { Recording } from '../../sim/picture/recording.ts';
 import { describeLine } from '../../sim/plan/lines.ts';
 import type { RunResult, Verdict } from '../../sim/run.ts';
-import { Brand, Card, Command, Heading, textIn, type Tone } from '../parts/basics.tsx';
+import { Brand, Card, Command, Heading, type Tone } from '../parts/basics.tsx';
 import { number, sentence } from '../words.ts';
 import { catalog } from './catalog.ts';
 import { hashOf, isName } from './link.ts';
 import { isPlaying, nowUs } from './playback.ts';
 import { Hearing, Player, Story } from './player.tsx';
-import { draft, go, link, progress, source, stop, title } from './runner.ts';
+import { draft, go, link, progress, source, stop, title, typedSeed } from './runner.ts';
 
 const verdicts: Readonly<Record<Verdict, readonly [Tone, string]>> = {
   ok: ['good', 'Every invariant held, and the cluster recovered.'],
@@ -69,17 +69,17 @@ export function Page() {
 const edited = (): string => (draft.value === source.value ? link.value.scenario : `${draft.value.trim()}\n`);
 
 function Choice() {
-  const { scenario, seed } = link.value;
+  const { scenario } = link.value;
   const isKnown = catalog.some(({ name }) => name === scenario);
   return (
     <form
       class="choice"
       onSubmit={(event) => {
         event.preventDefault();
-        go(edited(), textIn(new FormData(event.currentTarget), 'seed').trim());
+        go(edited());
       }}
     >
-      <select aria-label="Scenario" value={isKnown ? scenario : ''} onChange={({ currentTarget }) => go(currentTarget.value, seed)}>
+      <select aria-label="Scenario" value={isKnown ? scenario : ''} onChange={({ currentTarget }) => go(currentTarget.value)}>
         {!isKnown && <option value="">your own</option>}
         {[true, false].map((isFirst) => (
           <optgroup label={isFirst ? 'To begin with' : 'All others'}>
@@ -91,7 +91,14 @@ function Choice() {
           </optgroup>
         ))}
       </select>
-      <input key={seed} name="seed" aria-label="Seed" inputMode="numeric" autocomplete="off" defaultValue={seed} />
+      <input
+        name="seed"
+        aria-label="Seed"
+        inputMode="numeric"
+        autocomplete="off"
+        value={typedSeed.value}
+        onInput={({ currentTarget }) => (typedSeed.value = currentTarget.value)}
+      />
       <button type="submit">Run</button>
       <button type="button" onClick={() => go(edited(), String(Math.floor(Math.random() * 1_000_000)))}>
         Another seed
@@ -194,7 +201,7 @@ function Ended({ result, recording }: { readonly result: RunResult; readonly rec
 
 function Editor() {
   const run = (): void => {
-    go(edited(), link.value.seed);
+    go(edited());
     scrollTo(0, 0);
   };
   return (

@@ -12,13 +12,15 @@ export const title = signal('');
 /** The text of the run's scenario, and the text in the editor. */
 export const source = signal('');
 export const draft = signal('');
+/** The text in the field of the seed. Every way to start a run takes it. */
+export const typedSeed = signal('');
 export const progress = signal<Exclude<News, { kind: 'planned' }> | { readonly kind: 'stopped' }>({ kind: 'stopped' });
 
 /** Kept from run to run, because compiled code is several times as fast. */
 let worker: Worker | undefined;
 
 /** Goes to a run. The browser's history keeps the earlier ones. */
-export function go(scenario: string, seed: string): void {
+export function go(scenario: string, seed = typedSeed.value.trim()): void {
   const hash = hashOf({ scenario, seed });
   if (hash !== location.hash) history.pushState(null, '', hash);
   runAddress();
@@ -30,7 +32,8 @@ export function runAddress(): void {
     if (progress.value.kind === 'running') stop();
     pause();
     link.value = linkOf(location.hash);
-    const { scenario } = link.value;
+    const { scenario, seed } = link.value;
+    typedSeed.value = seed;
     const known = catalog.find(({ name }) => name === scenario);
     title.value = known?.title ?? '';
     draft.value = source.value = isName(scenario) ? (known?.text ?? '') : scenario;

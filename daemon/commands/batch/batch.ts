@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { shownStateOf } from '../../../src/contract/batch-state.ts';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { amounts } from '../../cli/amounts.ts';
 import { type BatchAnswer, batchPath, batchSchema, readBatch } from '../../cli/answers/batches.ts';
@@ -22,7 +23,7 @@ export function addBatchVerbs(batch: Command, context: Context): void {
         item.id,
         item.type,
         item.queue,
-        item.paused ? 'paused' : item.state,
+        shownStateOf(item),
         `${endedIn(item)}/${item.trialOf ?? item.total}`,
         String(failedIn(item)),
         pairsText(item.usage) || '-',

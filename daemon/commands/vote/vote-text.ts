@@ -27,6 +27,7 @@ export const voteSchema = pickFields(
   'task',
   'step',
   'ballots',
+  'lateBallot',
   'certificate',
 ).extend({ id: voteIdSchema, certificate: z.unknown().optional(), state: voteAnswer.shape.state });
 export type VoteAnswer = z.infer<typeof voteSchema>;
@@ -73,6 +74,7 @@ export function voteText(vote: VoteAnswer, nameOf: (nodeId: string) => string): 
     ['result', outcome],
     ['rule', `${vote.minSupport} of ${vote.n} members; ${vote.f} may lie`],
     ...vote.ballots.map(({ node, choice }) => ['ballot', `${nameOf(node)}: ${choice ?? 'abstains'}`] as const),
+    ...(vote.lateBallot === undefined ? [] : [['ballot', `this node: ${vote.lateBallot}, which came too late`] as const]),
   ];
   const above = isLong ? [...payload.split('\n').map((line) => `| ${visible(line, '\t')}`), ''] : [];
   return [...above, ...lines.map(([name, text]) => `${name.padEnd(8)}${plainly(text)}`)].join('\n');

@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import { pageWith } from '../../../src/contract/lenient.ts';
+import { partitionAnswer } from '../../../src/contract/answers/partition.ts';
+import { pageWith, pickFields } from '../../../src/contract/lenient.ts';
 import { messageOf } from '../../../src/core/errors.ts';
 import { membersSchema } from '../../cli/answers/status.ts';
 import { choiceIn, durationFrom, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
@@ -109,7 +110,17 @@ function addOpening(vote: Command, context: Context): void {
       const choice = await optionNamed(typed, id, session);
       await checkBallot(id, choice, flags, session);
       await print(await session.http.request('POST', `${pathOf(id)}/ballots`, { body: { choice } }), session);
+      await noteIfCutOff(session);
     });
+}
+
+/** The ballot is cast by now, so a failure of this read must not look like a refusal. */
+async function noteIfCutOff({ http, printer }: Session): Promise<void> {
+  const seen = pickFields(partitionAnswer, 'node', 'bftOk').safeParse(
+    await http.request('GET', '/v1/partition').catch(() => undefined),
+  ).data;
+  if (seen?.bftOk === false)
+    printer.note(`${seen.node} reaches too few voters. Its ballot counts only if it reaches the others before they decide.`);
 }
 
 /** The option of a vote in its own spelling. If the vote can't be read, the answer to the ballot says why. */

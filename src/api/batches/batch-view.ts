@@ -4,6 +4,7 @@ import type { ViewOf } from '../../contract/view.ts';
 import { hashedPart } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { NodeService } from '../../node/service.ts';
+import { waitingAtBatch } from '../../node/work/waiting.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import { shortError } from '../../tasks/history-records.ts';
 import { sourceView } from '../sources.ts';
@@ -28,6 +29,7 @@ export function batchNamed(node: Viewer, id: string): StoredBatch {
 export function batchView(node: Viewer, batch: StoredBatch): ViewOf<typeof batchAnswer> {
   const { id, type, queue, input, submitted, counts } = batch;
   const state = stateOfBatch(batch);
+  const closed = waitingAtBatch(batch).map(({ gate, detail, next }) => ({ gate, detail, next }));
   return {
     id,
     state,
@@ -48,6 +50,7 @@ export function batchView(node: Viewer, batch: StoredBatch): ViewOf<typeof batch
     disputed: batch.hasAgreements ? node.state().tasks.disputedOf(batch) : undefined,
     usage: amountsView(batch.usage),
     budget: batch.budget?.limits,
+    waitsFor: closed.length === 0 ? undefined : closed,
     failedAttempts: batch.failures?.attempts,
     commonestError: commonestErrorOf(node, batch),
     createdAt: dateOf(batch.createdTs),

@@ -38,6 +38,8 @@ export interface BatchRecord extends Pick<TaskSubmission, 'prompt' | 'answerSche
   readonly usage: Usage;
   /** The limit of `usage`. */
   readonly budget?: Usage;
+  /** The gates that keep all its rows from starting until a person acts, such as a spent budget. */
+  readonly waitsFor?: readonly { readonly gate: string; readonly detail: string; readonly next?: string }[];
   /** Failed attempts of the rows and their descendants. Absent if no attempt has failed. */
   readonly failedAttempts?: number;
   /** An example of the commonest error among the tasks that have failed last. Similar errors have the same `cause`. */

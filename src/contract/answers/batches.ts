@@ -37,6 +37,10 @@ export const batchAnswer = named(
     disputed: count.optional().describe('waiting rows for which a person has to pick an answer; absent unless a row has `agree`'),
     usage: usage.describe('of all attempts, by unit'),
     budget: usage.optional().describe('the limit of its usage'),
+    waitsFor: z
+      .array(z.object({ gate: text, detail: text, next: text.optional() }))
+      .optional()
+      .describe('the gates that keep all its rows from starting until a person acts, such as a spent budget'),
     failedAttempts: count.optional().describe('of its rows and their descendants; absent if none has failed'),
     commonestError: z
       .object({

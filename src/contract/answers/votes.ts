@@ -44,6 +44,7 @@ export const voteAnswer = named(
     step: text.optional().describe('the name of that wait'),
     renews: text.optional().describe('the id that it had in an earlier epoch'),
     ballots: z.array(z.object({ node: text, choice: text.nullable() })),
+    lateBallot: text.optional().describe("the choice in this node's ballot, if the others decided without it; until the node restarts"),
     certificate: certificate.optional(),
   }),
 );

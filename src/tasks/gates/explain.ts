@@ -14,6 +14,7 @@ import {
   breakersApply,
   holdsManyNames,
   holdsSuspect,
+  isAble,
   isAgentClosed,
   isBackup,
   isBreakerInForce,
@@ -70,15 +71,44 @@ export function agentReasonOf(tables: GateTables, task: Task, ts: number): reado
     if (agent === undefined || ++able > maxLooked) return [];
     // A worker asks for work ahead only while its handlers are quick, so only a free slot counts.
     if (!isAgentClosed(tables, task, agent, ts, false, breakerApplies) && !distrusts(task, agent))
-      return id === namedAgentOf(task) ? [{ gate: 'agent', detail: `was passed to ${id}, and waits until it claims such a task` }] : [];
+      return id === namedAgentOf(task)
+        ? [{ gate: 'agent', detail: `was passed to ${id}, and waits until it claims such a task` }]
+        : troubleOf(tables, task, ts);
     const why = hindranceOf(tables, task, agent, ts, breakerApplies);
     counts.set(why, (counts.get(why) ?? 0) + 1);
   }
   if (able === 0 && task.requires.includes('person'))
     return [{ gate: 'agent', detail: 'waits for the answer of a person', next: `quorate answer ${taskArgument(task.id)} TEXT` }];
-  if (able === 0) return [{ gate: 'agent', detail: lackText(tables, task), next: 'quorate agent run --help' }];
+  if (able === 0) {
+    const detail = [returnText(task), lackText(tables, task)].filter(Boolean).join('; ');
+    return [{ gate: 'agent', detail, next: 'quorate agent run --help' }];
+  }
   const parts = [...counts].slice(0, 8).map(([why, count]) => `${count} ${why}`);
   return [{ gate: 'agent', detail: `${counted(able, 'agent')} can do it: ${parts.join(', ')}` }];
+}
+
+/** A free agent may never claim the task's type. So the fault of an agent that does claim it is still a reason. */
+function troubleOf(tables: GateTables, task: Task, ts: number): readonly ClosedGate[] {
+  const trouble = task.state === 'pending' ? (restingText(tables, task, ts) ?? returnText(task)) : undefined;
+  if (trouble === undefined) return [];
+  return [{ gate: 'agent', detail: `${trouble}; it goes to the next agent that claims tasks of the type ${task.type}` }];
+}
+
+/** Names an agent that could take the task, and rests after a task of its queue. */
+function restingText(tables: GateTables, task: Task, ts: number): string | undefined {
+  for (const agent of Iterator.from(tables.registry.restable()).take(maxLooked)) {
+    const rest = restAt(tables, agent, ts);
+    if (rest?.queue === task.queue && agent.state === 'up' && isAble(tables, task, agent))
+      return `agent ${agent.id} rests ${restText(rest, ts)}`;
+  }
+  return undefined;
+}
+
+/** The reason with which the task's last agent gave it back. The task keeps it when that agent is gone. */
+function returnText({ history }: Task): string | undefined {
+  const { reason, note } = history.at(-1) ?? {};
+  if (reason !== 'released' || note === undefined) return undefined;
+  return `agent ${history.findLast(({ agent }) => agent !== undefined)?.agent} gave it back${quoted(': ', note)}`;
 }
 
 /** The repository whose stopped workers an unbound change waits for. A busy agent may have named the task's type. */

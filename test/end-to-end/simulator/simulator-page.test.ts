@@ -115,6 +115,11 @@ describe("end to end: the simulator's page in a browser", function () {
     await tab.page.getByRole('link', { name: 'Simulator' }).click();
 
     await tab.sees('split-brain · seed 1', 'The cluster splits');
+
+    await tab.page.getByLabel('Seed').fill('777');
+    await tab.page.getByLabel('Scenario', { exact: true }).selectOption('kill-leader');
+
+    await tab.sees('kill-leader · seed 777');
     await tab.page.goto('about:blank');
   });
 

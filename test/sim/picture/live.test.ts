@@ -7,7 +7,7 @@ import { drawOwnSplit, type SplitRecord } from '../../../sim/picture/split.ts';
 import { drawLeaders, drawWork } from '../../../sim/picture/timeline.ts';
 
 /** The first node loses the third, which has led, and follows the second. */
-function seenBy([a = '', b = '', c = '']: readonly string[]) {
+function seenBy([a = '', b = '', c = '']: readonly string[], sinceMs = 1000) {
   const happenings = [
     { kind: 'edge', atMs: 2000, node: a, peer: c, heard: false },
     { kind: 'leader', atMs: 3000, node: a, leader: b, term: 2 },
@@ -28,6 +28,7 @@ function seenBy([a = '', b = '', c = '']: readonly string[]) {
     nodes: [a, b, c],
     terms: new Map([[1, { atMs: 1000, leader: c }]]),
     splits: [split],
+    sinceMs,
     outages: new Map([[7000, 8000]]),
   };
   return { split, lives: livesOf(seen, 0, 9000) };
@@ -41,9 +42,17 @@ describe('sim: pictures of real nodes', () => {
     const life = (node: number): string[] =>
       spansOf(marks, node, endUs).map(({ fromUs, state, term }) => `${fromUs / 1e6} ${state} ${term}`);
 
-    expect(life(1)).to.deep.equal(['0 up 1', '2 leader 2', '6 silent 2', '7 leader 2']);
-    expect(life(2)).to.deep.equal(['0 leader 1', '1 silent 1', '4 up 2', '6 silent 2', '7 up 2']);
+    expect(life(1)).to.deep.equal(['0 up 1', '2 leader 2', '6 unknown 2', '7 leader 2']);
+    expect(life(2)).to.deep.equal(['0 leader 1', '1 silent 1', '4 up 2', '6 unknown 2', '7 up 2']);
     expect(partitionsOf(marks, 3, endUs).map(({ groups }) => groups)).to.deep.equal([[[0, 1], [2]]]);
+  });
+
+  it("knows nothing of the time before the node's start, although the log names its leaders", () => {
+    const { marks, endUs } = seenBy(['a', 'b', 'c'], 1500).lives;
+
+    expect([0, 1, 2].map((node) => spansOf(marks, node, endUs)[0])).to.deep.equal(
+      Array.from({ length: 3 }, () => ({ fromUs: 0, toUs: 500_000, state: 'unknown', term: 0 })),
+    );
   });
 
   it('tells a lost link from a row that is too old', () => {
