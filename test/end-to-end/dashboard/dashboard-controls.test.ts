@@ -453,6 +453,10 @@ describe('end to end: the actions and the lists of the dashboard', function () {
     });
 
     it('is searched with all others by a part of a name', async () => {
+      // The earlier ones may have run out of time.
+      await ask('PUT', 'agents/fleet-1234', { capabilities: [], ttlMs: 300_000 });
+      await ask('POST', 'reservations', { agent: 'fleet-1234', paths: ['other/file-1234'] });
+      await ask('PUT', `locks/other-lock-1234/tickets/${crypto.randomUUID()}`, { ttlMs: 300_000 });
       const search = tab.page.getByRole('search').getByRole('textbox');
 
       await search.fill('-1234');
