@@ -50,6 +50,7 @@ const groups: Groups = {
     events: async () => (await import('./commands/events.ts')).addEventsCommand,
     notify: async () => (await import('./commands/notify.ts')).addNotifyCommands,
     audit: async () => (await import('./commands/audit.ts')).addAuditCommands,
+    log: async () => (await import('./commands/log/log.ts')).addLogCommand,
     partition: async () => (await import('./commands/partition/partition.ts')).addPartitionCommands,
     probe: async () => (await import('./commands/probe/command.ts')).addProbeCommand,
     plan: async () => (await import('./commands/plan/command.ts')).addPlanCommand,

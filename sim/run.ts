@@ -178,7 +178,7 @@ export function run(given: RunOptions): RunResult {
     guarded?.start(plan.clients.deciders);
     watchRegionLosses(world, plan);
     cells?.start();
-    const publishers = plan.clients.publishers ? new Publishers(world, plan) : undefined;
+    const publishers = plan.clients.publishers ? new Publishers(world, plan, options.earlier !== undefined) : undefined;
     const historyChecker = startAdministrator(world, plan);
     scheduleFaults(world, plan, story, effects);
     held = expectAll(world, plan);

@@ -1,4 +1,5 @@
 import { sha256 } from '@noble/hashes/sha2.js';
+import type { RaftLogView } from '../src/raft/raft-log.ts';
 
 /**
  * One event of a run. The meaning of `x` and `y` depends on the kind (`cut`: x is the peer; `term`, `leader`: x is the
@@ -16,6 +17,8 @@ export interface Mark {
 export interface Listeners {
   readonly onLine?: ((line: string) => void) | undefined;
   readonly onMark?: ((mark: Mark) => void) | undefined;
+  /** Called with a node's log after each event at that node. It may only read the log. */
+  readonly onLog?: ((node: number, atUs: number, log: RaftLogView) => void) | undefined;
   /** Called with every step of a node's Raft, as a line of JSON (tla-trace.ts). */
   readonly onTla?: ((line: string) => void) | undefined;
 }
@@ -54,6 +57,11 @@ export class Trace {
   /** A line for people about what a node does. The hash doesn't cover it. */
   note(node: number, text: () => string): void {
     this.#listeners.onLine?.(`${(this.#nowUs() / 1000).toFixed(3).padStart(10)} ms  n${node + 1}  ${text()}`);
+  }
+
+  /** Shows a node's log to the listener. The hash doesn't cover it. */
+  log(node: number, log: RaftLogView): void {
+    this.#listeners.onLog?.(node, this.#nowUs(), log);
   }
 
   bytes(bytes: Uint8Array): void {

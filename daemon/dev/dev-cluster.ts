@@ -17,7 +17,7 @@ import type { RegionPlan } from '../cli/regions.ts';
 import { logVariable } from '../cli/log-limit.ts';
 import { withoutSettings } from '../cli/settings.ts';
 import { checkFree } from '../node/addresses.ts';
-import { faultsFile, faultsOf, parsePartition } from '../node/faults/link-faults.ts';
+import { chaosCuts, faultsFile, faultsOf, parsePartition } from '../node/faults/link-faults.ts';
 
 const recordSchema = z.strictObject({
   nodes: z.array(z.strictObject({ name: z.string(), pid: z.int().positive(), http: z.string() })),
@@ -174,7 +174,12 @@ export class DevCluster {
    * nodes.
    */
   async partition(text: string | undefined): Promise<readonly string[]> {
-    const { record } = await this.#node(1);
+    const record = await this.#record();
+    if (record === undefined) {
+      const commands = (text === undefined ? ['quorate chaos stop'] : chaosCuts(text)).map((line) => `\`${line}\``).join(' and ');
+      const next = `on nodes that were started with --allow-chaos true, use ${commands}; or start a cluster with \`quorate dev up\``;
+      throw new CliError(exitCodes.notFound, `no cluster of \`quorate dev up\` runs in ${this.#directory}`, next);
+    }
     const names = record.nodes.map(({ name }) => name);
     await this.#setFaults(names, text);
     return names;

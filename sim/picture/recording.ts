@@ -1,4 +1,6 @@
+import type { LogOutline } from '../../src/contract/log-comparison.ts';
 import { counted } from '../../src/core/words.ts';
+import type { RaftLogView } from '../../src/raft/raft-log.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { RunResult, Verdict } from '../run.ts';
 import type { Mark } from '../trace.ts';
@@ -17,8 +19,18 @@ export interface Recording {
   readonly facts: readonly string[];
   /** Sorted by time. */
   readonly marks: readonly Mark[];
+  /** For each node, the states of its log, sorted by time. Empty unless the recorder was given logs. */
+  readonly logs?: ReadonlyMap<number, readonly LogSample[]>;
   readonly violation?: { readonly atUs: number; readonly node?: number; readonly invariant: string; readonly text: string };
 }
+
+/** A node's log from a time on. */
+interface LogSample extends LogOutline {
+  readonly atUs: number;
+}
+
+/** Of the changes of a log within this time, only the last is kept. It is the step of the page's slider. */
+const sampleUs = 50_000;
 
 /** Maximum number of marks of each kind. */
 const maxMarks = 20_000;
@@ -34,12 +46,22 @@ export class Recorder {
   readonly #applies = new Thinned();
   /** Number of rare marks dropped because their limit was reached. */
   dropped = 0;
+  readonly logs = new Map<number, LogSample[]>();
 
   readonly add = (mark: Mark): void => {
     if (mark.kind === 'frame') this.#frames.add(mark);
     else if (mark.kind === 'apply') this.#applies.add(mark);
     else if (this.#rare.length < maxMarks) this.#rare.push(mark);
     else this.dropped++;
+  };
+
+  readonly addLog = (node: number, atUs: number, { committed: commitIndex, lastIndex, terms, replaced }: RaftLogView): void => {
+    const samples = this.logs.getOrInsertComputed(node, () => []);
+    const last = samples.at(-1);
+    const isSame = last?.commitIndex === commitIndex && last.lastIndex === lastIndex && last.replaced === replaced;
+    if (isSame && last.terms[0]?.from === terms[0]?.from) return;
+    if (last !== undefined && Math.ceil(last.atUs / sampleUs) === Math.ceil(atUs / sampleUs)) samples.pop();
+    samples.push({ atUs, commitIndex, lastIndex, terms, replaced });
   };
 
   /** All recorded marks, sorted by time. */
@@ -93,6 +115,7 @@ export function recordingOf(
     ...(endUs > faultyMs * 1000 ? { faultsEndUs: faultyMs * 1000 } : {}),
     facts,
     marks: recorder.marks(),
+    logs: recorder.logs,
     ...(violation === undefined ? {} : { violation: violationOf(violation, verdict, nodes, endUs) }),
   };
 }

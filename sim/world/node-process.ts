@@ -301,6 +301,7 @@ export class NodeProcess {
   tell(): void {
     const { raft, counters } = this.node.replica;
     const { trace, index } = this.#parts;
+    trace.log(index, raft.log);
     const told = this.#told;
     const isLeader = raft.role === 'leader';
     const snapshots = counters.snapshotsTaken + counters.snapshotsInstalled;

@@ -3,6 +3,7 @@ import { type AgentId, agentId } from '../../src/core/ids.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { members } from '../../src/raft/configuration.ts';
 import { registrationOf } from '../balance/bare-leader.ts';
+import { ValueClockChecks } from '../invariants/value-clocks.ts';
 import { ValueChecks } from '../invariants/values.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { Machine } from './machine.ts';
@@ -26,16 +27,19 @@ export class Publishers {
   readonly #random: ReturnType<World['stream']>;
   readonly #agents: readonly AgentId[];
   readonly #checks = new ValueChecks();
+  /** Undefined beside an earlier build, which reports no clocks. */
+  readonly #clockChecks: ValueClockChecks | undefined;
   readonly #hasTrueClocks: boolean;
   readonly #heartbeatAgents: HeartbeatAgents;
   #written = 0;
   #isDraining = false;
 
-  constructor(world: World, { steps, clients: { publishers: count = 0 } }: Plan) {
+  constructor(world: World, { steps, clients: { publishers: count = 0 } }: Plan, hasEarlierBuild: boolean) {
     this.#world = world;
     this.#random = world.stream(streams.publishers);
     this.#agents = Array.from({ length: count }, (_, number) => agentId(`publisher-${number}`));
     this.#hasTrueClocks = steps.every(({ action }) => action.kind !== 'clock');
+    this.#clockChecks = hasEarlierBuild ? undefined : new ValueClockChecks(this.#hasTrueClocks);
     this.#heartbeatAgents = new HeartbeatAgents(world, count, steps);
     for (const agent of this.#agents) this.#actLater(agent);
     this.#lookLater();
@@ -56,6 +60,8 @@ export class Publishers {
         for (const agent of this.#agents) this.#checks.agree(agent, this.#services);
         machine.jumpClock(-errorMs);
       }
+    for (const agent of this.#agents) this.#checkClocks(agent);
+    for (const service of this.#services) this.#clockChecks?.reported(service);
     if (this.#hasTrueClocks) for (const agent of this.#agents) this.#checks.merged(agent, this.#services);
     for (const agent of [...this.#agents, ...this.#heartbeatAgents.agents]) {
       world.machines
@@ -88,17 +94,25 @@ export class Publishers {
         else replica?.requests.submit({ ...registrationOf(agent), ttlMs: 300_000 }, undefined, undefined, () => {});
       }
       for (const service of this.#services) this.#checks.shown(service.agent(agent));
+      this.#checkClocks(agent);
       this.#actLater(agent);
     });
+  }
+
+  #checkClocks(agent: AgentId): void {
+    const services = this.#services;
+    for (const service of services) this.#clockChecks?.shown(service, agent, services);
   }
 
   #publish(service: NodeService, agent: AgentId, generation: number): void {
     const name = names[this.#random.below(names.length)] ?? '';
     const isRemoval = service.agent(agent)?.values?.[name] !== undefined && this.#random.below(4) === 0;
     const text = isRemoval ? undefined : `value ${++this.#written}`;
+    const before = this.#clockChecks === undefined ? [] : service.valueClocks(agent);
     try {
       const values = service.publish(agent, generation, { [name]: text ?? null });
       this.#checks.published(service, { agent, generation, name, text }, values, this.#world.queue.nowUs / 1000);
+      this.#clockChecks?.published(service, agent, name, before, this.#world.queue.nowUs / 1000);
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       this.#checks.refused(error.failure);

@@ -54,6 +54,7 @@ import { holdingsRoute } from './routes/holdings.ts';
 import { kvRoutes } from './routes/kv.ts';
 import { layoutRoutes } from './routes/layout.ts';
 import { lockRoutes } from './routes/locks.ts';
+import { logRoutes } from './routes/log.ts';
 import { mcpRoute } from './routes/mcp.ts';
 import { memberDrainRoute } from './routes/member-drain.ts';
 import { memberRoutes } from './routes/members.ts';
@@ -175,6 +176,7 @@ async function routesOf(
     ...secretRoutes(node),
     ...eventRoutes(node),
     ...auditRoutes(node),
+    ...logRoutes(node),
     ...copyRoutes(node).map(administered),
     ...promotionRoutes(node, onPromotion),
     ...a2aRoutes(node, access.asksFor('token')),

@@ -103,6 +103,7 @@ export type CheckedAnswers = [
     Drift<Answer<typeof agentAnswer>, AgentRecord>,
     | '.breaker'
     | '.cells'
+    | '.clocks'
     | '.drainEndsAt'
     | '.evidence'
     | '.heardBy'

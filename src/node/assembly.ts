@@ -388,6 +388,7 @@ export class Assembly {
         keys: { ...keys, verify: this.#budgets.paid(keys.verify) },
         votes: () => this.votes?.counters,
         gossip: this.gossip.driver,
+        values: this.gossip.values,
         nameOf: (node) => this.peers.nameOf(node) ?? node,
         ownNames: () => [name, this.peers.nameOf(id) ?? name, this.peers.infoOf(id)?.http ?? ''],
         clock,

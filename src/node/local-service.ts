@@ -89,6 +89,7 @@ import { workMetrics } from './telemetry/work-metrics.ts';
 import type { AgentValues, ValueChanges } from '../core/agent-values.ts';
 import { refusalOfAgent } from '../replica/work/orders.ts';
 import type { PublishedValues } from './gossip/published-values.ts';
+import type { ValueClock } from './gossip/value-clocks.ts';
 import { doorRefusal } from './door-refusal.ts';
 import { bookOf, type CellBook } from './members/cell-book.ts';
 import { shortOutputBytes } from '../state/bounds.ts';
@@ -104,7 +105,7 @@ interface ServiceParts extends StatusParts {
   readonly metrics: Pick<Metrics, 'text' | 'onRequest' | 'onToolCall'>;
   readonly traced: NodeService['traced'];
   readonly broadcasts: Pick<Broadcasts, 'broadcast' | 'take' | 'listen' | 'call'>;
-  readonly values: Pick<PublishedValues, 'of' | 'publish'>;
+  readonly values: Pick<PublishedValues, 'of' | 'publish' | 'clocksOf'>;
   readonly history: HistoryService;
   readonly checkResult: ResultChecker;
   /** Sends a frame to a peer. */
@@ -263,6 +264,12 @@ export class LocalService implements NodeService {
     return agent && viewOfAgent(this.#parts, agent, this.#parts.clock.monotonicMs());
   }
 
+  valueClocks(id: AgentId): readonly ValueClock[] {
+    const { values, peers } = this.#parts;
+    const agent = this.#replica.state.registry.get(id);
+    return agent === undefined ? [] : values.clocksOf(agent, (node) => peers.nameOf(node) ?? node);
+  }
+
   get learning(): NodeService['learning'] {
     return this.#replica.leadership.memory.learning;
   }
@@ -296,6 +303,10 @@ export class LocalService implements NodeService {
 
   eventsAfter(index: LogIndex, ts?: number): readonly ToldEvent[] {
     return toldOf(this.#replica.events.after(index, ts));
+  }
+
+  get log(): NodeService['log'] {
+    return this.#replica.raft.log;
   }
 
   trail(index: LogIndex): Trail {

@@ -7,6 +7,8 @@ import type { AgentId, LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
 import type { ConfigurationChange } from '../raft/configuration-change.ts';
 import type { Configuration, Position } from '../raft/messages.ts';
 import type { ProgressState } from '../raft/progress.ts';
+import type { RaftLogView } from '../raft/raft-log.ts';
+import type { ValueClock } from './gossip/value-clocks.ts';
 import type { Agent } from '../registry/agent.ts';
 import type { LogChainStatus } from '../replica/audit/divergence.ts';
 import type { Trail } from '../replica/audit/trail.ts';
@@ -438,6 +440,8 @@ export interface NodeService {
   /** Changes values of an agent in this node's gossip, and returns all. Needs no leader. @throws QuorateError */
   publish(agent: AgentId, generation: number, changes: ValueChanges): AgentValues;
   agent(id: AgentId): AgentView | undefined;
+  /** The vector clocks of the agent's values, also of removed values that the gossip still has. */
+  valueClocks(id: AgentId): readonly ValueClock[];
   agents(query: AgentFilter, limit: number, cursor: string | undefined): Page<AgentView>;
 
   /** The agent's connection closed without a goodbye. */
@@ -552,6 +556,8 @@ export interface NodeService {
   eventsAfter(index: LogIndex, ts?: number): readonly ToldEvent[];
   /** The log after `index`, as far back as this node has it, for auditors. */
   trail(index: LogIndex): Trail;
+  /** This node's own Raft log, with its uncommitted entries. */
+  readonly log: RaftLogView;
   /** True if this node was removed from the cluster. */
   readonly isRemoved: boolean;
   /** Calls `listener` when this node learns of its removal, before waiting requests fail. */

@@ -3,6 +3,7 @@ import { emptyBytes } from '../core/bytes.ts';
 import { firstIndex } from '../core/first-index.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
 import { type Entry, maxEntriesPerMessage, type Position } from './messages.ts';
+import { type TermRun, termRunsOf } from './term-runs.ts';
 
 /**
  * True if a log that ends at `last` is at least as up to date as one that ends at `other`. The later last term wins,
@@ -46,6 +47,12 @@ interface HeldEntry extends Entry {
   readonly releasedBytes?: number;
 }
 
+/** The part of a log that shows it to people. */
+export type RaftLogView = Pick<
+  RaftLog,
+  'firstIndex' | 'lastIndex' | 'committed' | 'applied' | 'released' | 'terms' | 'replaced' | 'covering'
+>;
+
 /**
  * The log since the last compaction; the driver's store holds the same on disk. Only the tail has its data in memory.
  * Entries cover one or more indices and are compared, sent and cut only where they end. Never changes an entry, never
@@ -62,6 +69,7 @@ export class RaftLog {
   /** The last index that a `Ready` has handed out to be saved. */
   #handedToDisk: LogIndex;
   #truncated: Entry[] = [];
+  #replaced: readonly TermRun[] = [];
 
   constructor(entries: readonly Entry[], compacted: Position, committed: LogIndex, applied: LogIndex) {
     this.#entries = [...entries];
@@ -96,6 +104,20 @@ export class RaftLog {
   /** The last index whose data was released from memory, so that only the store has it. */
   get released(): LogIndex {
     return this.#released;
+  }
+
+  get terms(): readonly TermRun[] {
+    return termRunsOf(this.#entries);
+  }
+
+  /** The terms of the entries that `merge` has truncated most recently. */
+  get replaced(): readonly TermRun[] {
+    return this.#replaced;
+  }
+
+  /** The entries that cover an index from `from` to `to`. Those up to `released` have no data. */
+  covering(from: LogIndex, to: LogIndex): readonly Entry[] {
+    return from > to ? [] : this.#entries.slice(this.#at(from), this.#at(to) + 1);
   }
 
   /** The term of the entry that ends at `index`, or undefined if none does. */
@@ -266,6 +288,7 @@ export class RaftLog {
   #truncate(at: number): void {
     const before = this.#entries[at - 1]?.index ?? this.#compacted.index;
     assert(before >= this.#committed, 'a committed entry is never truncated');
+    this.#replaced = termRunsOf(this.#entries.slice(at));
     this.#truncated = [...this.#truncated, ...this.#entries.splice(at)].slice(-maxTruncated);
     this.#handedToDisk = Math.min(this.#handedToDisk, before);
   }

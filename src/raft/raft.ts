@@ -21,7 +21,7 @@ import {
   type SnapshotMeta,
 } from './messages.ts';
 import { Outbox } from './outbox.ts';
-import { isAsNew, RaftLog } from './raft-log.ts';
+import { isAsNew, type RaftLogView, RaftLog } from './raft-log.ts';
 import { ForwardedReads } from './read-index.ts';
 import { OwnLoss } from './rejoin.ts';
 import { knowsItsVotes, mayBeNew } from './rejoin-state.ts';
@@ -105,6 +105,10 @@ export class Raft {
   /** The last index that a `Ready` has handed out to be applied. */
   get appliedIndex(): LogIndex {
     return this.#log.applied;
+  }
+
+  get log(): RaftLogView {
+    return this.#log;
   }
 
   get configuration(): Configuration {

@@ -76,5 +76,5 @@ export function sendingParts(
 /** The part of Raft that others than the replica's parts may use. */
 export type RaftView = Pick<
   Raft,
-  'status' | 'role' | 'term' | 'leader' | 'commitIndex' | 'appliedIndex' | 'configuration' | 'termAt' | 'takeTruncated'
+  'status' | 'role' | 'term' | 'leader' | 'commitIndex' | 'appliedIndex' | 'configuration' | 'termAt' | 'log' | 'takeTruncated'
 >;

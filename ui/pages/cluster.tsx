@@ -3,11 +3,13 @@ import { livesOf } from '../../sim/picture/seen-lives.ts';
 import { drawLeaders } from '../../sim/picture/timeline.ts';
 import type { Reach, Status } from '../data/answers.ts';
 import { journal } from '../data/journal.ts';
+import { logRows, outlines } from '../data/logs.ts';
 import { useReading } from '../data/reading.ts';
 import { hasTooFewVoters, splits, status } from '../data/readings.ts';
 import { connection, nowMs, reach } from '../data/stream.ts';
 import { Card, Facts, Heading, Loaded, Pill, Table } from '../parts/basics.tsx';
 import { healthOf } from '../parts/health.ts';
+import { Logs } from '../parts/logs.tsx';
 import { Legend, Picture } from '../parts/picture.tsx';
 import { bytes, clock, duration, number } from '../words.ts';
 
@@ -31,6 +33,7 @@ export function Cluster() {
                   <Nodes seen={seen} own={own} />
                 </Card>
               </div>
+              <NodeLogs seen={seen} />
               <Leaders seen={seen} />
               <Card title={`Disk and state of ${own.name}`} aside="each node shows its own">
                 <div class="wide">
@@ -52,6 +55,10 @@ export function Cluster() {
     </>
   );
 }
+
+const NodeLogs = ({ seen }: { readonly seen: Reach }) => (
+  <Loaded read={useReading(outlines)}>{({ items }) => <Logs rows={logRows(seen, items)} />}</Loaded>
+);
 
 /** The address of another node's dashboard. A member names its own, so it may be anything. */
 export const dashboardOf = (http: string): string => (/^https?:\/\//.test(http) ? `${http}/ui/${location.hash}` : location.hash);

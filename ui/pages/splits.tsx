@@ -1,5 +1,6 @@
 import { drawOwnSplit } from '../../sim/picture/split.ts';
 import { leadersText, pauseScope } from '../../src/contract/split-words.ts';
+import { conflictText } from '../../src/contract/vector-clocks.ts';
 import type { Split, Splits as SplitList } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { useRead } from '../data/reading.ts';
@@ -9,7 +10,7 @@ import { nowMs, reach } from '../data/stream.ts';
 import { Card, Empty, Facts, Heading, Loaded, Pill, Table } from '../parts/basics.tsx';
 import { PagedTable } from '../parts/list.tsx';
 import { Legend, Picture } from '../parts/picture.tsx';
-import { counted, date, duration, number } from '../words.ts';
+import { counted, date, duration, number, sentence } from '../words.ts';
 
 const classes: Readonly<Record<string, string>> = {
   none: 'Lost links',
@@ -147,6 +148,14 @@ function Report({ report }: { readonly report: NonNullable<Split['report']> }) {
             `${oldFence} → ${newFence}`,
           ]}
         />
+      )}
+      {gossip.conflicts.length > 0 && (
+        <details open={gossip.conflicts.length <= 10}>
+          <summary>Concurrent writes</summary>
+          {gossip.conflicts.map((conflict) => (
+            <p>{sentence(conflictText(conflict))}</p>
+          ))}
+        </details>
       )}
       {[...notes, ...discarded].map((note) => (
         <p class="quiet">{note}</p>

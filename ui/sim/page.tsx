@@ -7,7 +7,7 @@ import { number, sentence } from '../words.ts';
 import { catalog } from './catalog.ts';
 import { hashOf, isName } from './link.ts';
 import { isPlaying, nowUs } from './playback.ts';
-import { Hearing, Player, Story } from './player.tsx';
+import { Hearing, PlayedLogs, Player, Story } from './player.tsx';
 import { draft, go, link, progress, source, stop, title, typedSeed } from './runner.ts';
 
 const verdicts: Readonly<Record<Verdict, readonly [Tone, string]>> = {
@@ -173,6 +173,7 @@ function Ended({ result, recording }: { readonly result: RunResult; readonly rec
         </p>
       )}
       <Player recording={recording} verdict={pill} />
+      <PlayedLogs recording={recording} />
       <div class="three">
         <Story recording={recording} />
         <Hearing recording={recording} />

@@ -8,6 +8,7 @@ import type { Recording } from '../../sim/picture/recording.ts';
 import { drawRunLanes } from '../../sim/picture/run-lanes.ts';
 import { storyOf } from '../../sim/picture/story.ts';
 import { Card } from '../parts/basics.tsx';
+import { Logs } from '../parts/logs.tsx';
 import { addPictureStyle, Legend, Picture } from '../parts/picture.tsx';
 import { isPlaying, nowUs, seek, speed, toggle } from './playback.ts';
 
@@ -113,6 +114,15 @@ export function Hearing({ recording }: Shown) {
       <Legend signs={{ hears: 'hears', deaf: 'does not hear', unknown: 'down or paused' }} />
     </Card>
   );
+}
+
+export function PlayedLogs({ recording }: Shown) {
+  const rows = momentOf(recording, nowUs.value).nodes.map(({ name, state, isPaused }, node) => ({
+    node: name,
+    log: recording.logs?.get(node)?.findLast(({ atUs }) => atUs <= nowUs.value),
+    remark: isPaused ? 'paused' : state === 'follows' ? '' : state,
+  }));
+  return <Logs rows={rows} />;
 }
 
 /** The events around the played moment. Each is a button that goes there. */

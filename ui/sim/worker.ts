@@ -37,7 +37,7 @@ function simulate(link: Link): void {
     dueUs = mark.atUs + progressUs;
     tell({ kind: 'running', atMs: mark.atUs / 1000, faultyMs });
   };
-  const result = run({ seed, scenario: known === undefined ? 'scenario.txt' : link.scenario, plan, onMark });
+  const result = run({ seed, scenario: known === undefined ? 'scenario.txt' : link.scenario, plan, onMark, onLog: recorder.addLog });
   tell({ kind: 'ended', result, recording: recordingOf(result, plan, recorder) });
 }
 

@@ -19,6 +19,7 @@ export const agentSchema = pickFields(
   'ttlMs',
   'labels',
   'values',
+  'clocks',
   'soft',
   'holdMs',
   'role',

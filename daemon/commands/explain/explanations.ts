@@ -1,6 +1,7 @@
 import { shownAttempt } from '../../../src/core/steps.ts';
 import { agreedText } from '../../../src/contract/agreement.ts';
 import { leadersText } from '../../../src/contract/split-words.ts';
+import { clockText, conflictText, outcomeText } from '../../../src/contract/vector-clocks.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { outlastsTtl, patientLeaseMs } from '../../../src/core/patient-lease.ts';
 import { counted } from '../../../src/core/words.ts';
@@ -8,7 +9,7 @@ import type { AgentAnswer, GroupAnswer } from '../../cli/answers/agents.ts';
 import type { Status } from '../../cli/answers/status.ts';
 import type { TaskAnswer } from '../../cli/answers/tasks.ts';
 import { gateLines } from '../../cli/facts.ts';
-import { visible } from '../../cli/output.ts';
+import { fieldText, visible } from '../../cli/output.ts';
 import { quoted } from '../../cli/suggestions.ts';
 import { largePacketsHint, mayDropLargePackets } from '../../doctor/large-packets.ts';
 import type { LostStores } from '../../doctor/member-view.ts';
@@ -55,6 +56,7 @@ export function explainAgent(agent: AgentAnswer, held: readonly TaskAnswer[], gr
       `registered at ${node ?? 'no node'}, generation ${agent.generation}, for ${capabilities.join(', ') || 'tasks that require nothing'}`,
       held.length === 0 ? 'it holds no task' : `it holds ${counted(held.length, 'task')}:`,
       ...held.map((task) => `  ${task.id}, ${task.state}, attempt ${task.attempt}, fence ${task.fence ?? '-'}`),
+      ...clocksOf(agent),
       ...learnedOf(agent),
     ],
   };
@@ -86,6 +88,15 @@ function seatOf({ id, role }: AgentAnswer, { name, holder, fence }: GroupAnswer)
   if (holder === id) return `it holds the seat of group ${name}, fence ${fence}`;
   const seat = `the seat of group ${name} is ${holder === null ? 'vacant' : `held by ${holder}`}`;
   return role === undefined ? seat : `${seat}, and only the holder gets tasks; \`quorate group move ${quoted(name)} --to ${id}\` moves it`;
+}
+
+function clocksOf({ clocks = [] }: AgentAnswer): string[] {
+  const lines = clocks.flatMap(({ name, clock, writes }) => {
+    const value = writes[0]?.value ?? undefined;
+    const state = `  ${value === undefined ? `${name} is removed` : fieldText(name, value)}  ${clockText(clock)}`;
+    return writes.length > 1 ? [state, `    ${outcomeText(writes)}`] : [state];
+  });
+  return lines.length === 0 ? [] : ['its published values, each with its vector clock:', ...lines.map((line) => visible(line))];
 }
 
 const learnedOf = ({ learned = [] }: AgentAnswer): string[] => [
@@ -481,9 +492,7 @@ export function explainSplit(split: SplitAnswer, mended: (report: NonNullable<Sp
       ...((split.writesPausedMs ?? 0) > 0 ? [`writes paused for ${pauseText(split)}`] : []),
       ...(report === null ? [] : [leadersText(report)]),
       report === null ? 'there is no heal report' : `healed in ${ms(report.durationMs)}: ${mended(report)}`,
-      ...(report?.gossip.conflicts ?? []).map(
-        ({ key, winnerDot, losers }) => `both sides wrote ${visible(key)}: the write ${winnerDot} won over ${losers.join(', ')}`,
-      ),
+      ...(report?.gossip.conflicts ?? []).map((conflict) => visible(conflictText(conflict))),
     ],
   };
 }

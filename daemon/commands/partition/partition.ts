@@ -2,12 +2,14 @@ import { writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { drawSplit } from '../../../sim/picture/split.ts';
 import { leadersText } from '../../../src/contract/split-words.ts';
+import { conflictText } from '../../../src/contract/vector-clocks.ts';
 import { messageOf } from '../../../src/core/errors.ts';
 import { statusSchema } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { noteIfOutside } from '../../cli/member-names.ts';
+import { visible } from '../../cli/output.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { ms } from '../explain/explanations.ts';
 import {
@@ -97,6 +99,17 @@ async function showHistory({ http, printer }: Session): Promise<void> {
     split.report === null ? '-' : leadersText(split.report),
     split.report === null ? '-' : mendedText(split.report),
   ]);
+  if (printer.format === 'table') for (const line of items.flatMap(conflictLines)) printer.line(visible(line));
+}
+
+const maxConflictLines = 20;
+
+/** Published values come first, because users have written them. */
+function conflictLines({ id, report }: SplitAnswer): readonly string[] {
+  const conflicts = (report?.gossip.conflicts ?? []).toSorted((a, b) => Number(a.agent === undefined) - Number(b.agent === undefined));
+  const lines = conflicts.slice(0, maxConflictLines).map(conflictText);
+  if (conflicts.length > lines.length) lines.push(`${conflicts.length - lines.length} more; \`quorate explain partition ${id}\` lists all`);
+  return lines.map((line) => `split ${id}: ${line}`);
 }
 
 /** Reads the records of all nodes that answer, because each saw the split differently. */

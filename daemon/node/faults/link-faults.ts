@@ -44,6 +44,19 @@ export function parsePartition(text: string, count: number): (hearer: number, sp
   return (hearer, speaker) => !groups.some((group) => group.has(hearer) && group.has(speaker));
 }
 
+/** The commands that make the same partition of nodes with the usual names. @throws CliError like `parsePartition`. */
+export function chaosCuts(text: string): readonly string[] {
+  parsePartition(text, 99);
+  const groups = text.split(/[/>]/).map((group) => new Set(group.split(',').map((number) => `node-${Number(number)}`)));
+  const cut = (nodes: ReadonlySet<string>, flags = ''): string => `quorate chaos cut ${[...nodes].join(' ')}${flags} --for 1m`;
+  return groups.slice(0, Math.max(1, groups.length - 1)).map((group, i) => {
+    const later = new Set(groups.slice(i + 1).flatMap((nodes) => [...nodes]));
+    const from = ` --from ${[...later.difference(group)].join()}`;
+    if (text.includes('>')) return cut(group, `${from} --direction out`);
+    return group.isDisjointFrom(later) ? cut(group) : cut(group.difference(later), from);
+  });
+}
+
 /** Returns the faults of each node that together drop exactly the frames of `isLost`. */
 export function faultsOf(names: readonly string[], isLost: (hearer: number, speaker: number) => boolean): ReadonlyMap<string, NamedFaults> {
   return new Map(

@@ -118,7 +118,9 @@ export const agentRoutes = (node: NodeService): Route[] => [
       const view = node.agent(agentId(id));
       if (view === undefined) throw agentNotFound(id, consistency);
       const learned = node.learning.typesOf(view.agent.id, maxLearned).map(({ type, factor, attempts }) => ({ type, factor, attempts }));
-      return { body: { ...agentView(node, view), learned: learned.length === 0 ? undefined : learned } };
+      const clocks = node.valueClocks(view.agent.id);
+      const details = { learned: learned.length === 0 ? undefined : learned, clocks: clocks.length === 0 ? undefined : clocks };
+      return { body: { ...agentView(node, view), ...details } };
     },
   }),
   route({

@@ -11,6 +11,23 @@ const seat = named(
 
 const publishedValues = z.record(text, text).optional().describe('its published values, as this node knows them; absent if there are none');
 
+const dot = z.object({
+  node,
+  start: z.int().describe('rises with each start of the node'),
+  counter: z.int().describe("the number of the write among all of the node's gossip since that start"),
+});
+
+export const gossipWrite = named(
+  'GossipWrite',
+  dot.extend({ value: text.nullable().optional().describe('null for a removal; absent if this node does not know the text') }),
+);
+
+const valueClock = z.object({
+  name: text,
+  clock: z.array(dot).describe('its vector clock: the newest write of each node that the value has seen'),
+  writes: z.array(gossipWrite).describe('several if they are concurrent, the winner first'),
+});
+
 export const valuesAnswer = z.object({ id: text, generation: z.int(), values: z.record(text, text) });
 export const registeredAnswer = z.object({ id: text, generation: z.int(), index, heartbeatMs: ms, seat: seat.optional() });
 export const drainedAnswer = z.object({ agents: z.array(text), index });
@@ -38,6 +55,7 @@ export const agentAnswer = named(
     weight: z.int(),
     labels: z.record(text, text),
     values: publishedValues,
+    clocks: z.array(valueClock).optional().describe('of its published values, also of those removed lately; not in lists'),
     ttlMs: ms,
     reported: z.object({
       status: text.optional(),

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { splitClasses } from '../../partition/classify.ts';
+import { gossipWrite } from './agents.ts';
 import { answerParts } from './parts.ts';
 import { partitionState } from './status.ts';
 
@@ -70,6 +71,15 @@ const happening = named(
 
 const truncated = z.object({ index, term: int, session: text.optional(), seq: int.optional(), kind: text.optional() });
 
+const conflict = z.object({
+  key: text,
+  winnerDot: text,
+  losers: names,
+  agent: text.optional().describe('with `name`, if the key is a published value'),
+  name: text.optional(),
+  writes: z.array(gossipWrite).optional().describe('the concurrent writes, the winner first'),
+});
+
 const healReport = named(
   'HealReport',
   z.object({
@@ -86,7 +96,7 @@ const healReport = named(
     termAfter: int,
     reElected: flag,
     raft: z.object({ caughtUpEntries: int, truncated: z.array(truncated), snapshots: int }),
-    gossip: z.object({ merged: int, conflicts: z.array(z.object({ key: text, winnerDot: text, losers: names })), tombstoned: int }),
+    gossip: z.object({ merged: int, conflicts: z.array(conflict), tombstoned: int }),
     tasks: z.object({
       kept: int,
       fenced: z.array(z.object({ task: text, agent: text, oldFence: int, newFence: int })),

@@ -6,7 +6,7 @@ import type { Entry } from '../../raft/messages.ts';
 import { nodeKeys } from '../../replica/audit/log-head.ts';
 import type { ChainHead } from '../../replica/audit/log-chain.ts';
 import { TrailCheck } from '../../replica/audit/trail.ts';
-import { auditedOf, commandsIn, isLeadersCommand, type SessionCommand } from '../../state/commands.ts';
+import { auditedOf, commandsIn, isLeadersCommand, type SessionCommand, type SingleCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { newestVersion } from '../../state/versions.ts';
@@ -56,7 +56,10 @@ const subjects = [
 ];
 
 /** The commands of an entry, and who gave them. */
-export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
+export const deedsOf = (entry: Entry): readonly Deed[] => describeEntry(entry, () => ({}));
+
+/** The same, with the further fields that `detailsOf` picks from each command. */
+export function describeEntry({ index, count, kind, data }: Entry, detailsOf: (command: SingleCommand) => object): readonly Deed[] {
   if (kind === 'guarded') {
     const { ts, subject, kind: what } = decodeGuarded(data) ?? { ts: undefined, subject: '', kind: 'malformed' };
     return [{ index, at: timeOf(ts), by: 'the members', what: what === endOfVote.kind ? 'EndVote' : what, about: { subject } }];
@@ -71,7 +74,8 @@ export function deedsOf({ index, count, kind, data }: Entry): readonly Deed[] {
     const { command, session, by }: SessionCommand & { readonly by?: string | undefined } = each;
     const giver = by ?? (isLeadersCommand(command, newestVersion) ? 'leader' : `session ${session}`);
     return commandsIn(command).map((one) => {
-      const about = Object.entries(auditedOf(one)).filter(([name, value]) => subjects.includes(name) && value !== undefined);
+      const named = Object.fromEntries(Object.entries(auditedOf(one)).filter(([name]) => subjects.includes(name)));
+      const about = Object.entries({ ...named, ...detailsOf(one) }).filter(([, value]) => value !== undefined);
       return { ...place, by: giver, what: one.op, about: Object.fromEntries(about) };
     });
   });

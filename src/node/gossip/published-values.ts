@@ -2,12 +2,14 @@ import { type AgentValues, isValueName, type ValueChanges, valueLimits } from '.
 import type { Clock } from '../../core/clock.ts';
 import { type Failure, failure } from '../../core/errors.ts';
 import { type AgentId, agentId, isName, type NodeId } from '../../core/ids.ts';
+import type { Dot } from '../../gossip/dot.ts';
 import { removerOf, resolve, type Sibling } from '../../gossip/entry.ts';
 import type { MayWrite } from '../../gossip/gossip.ts';
 import { Budgets } from '../../intake/budgets.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { GossipDriver } from './driver.ts';
+import { ConcurrentTexts, dotView, textIn, type ValueClock, type WriteView } from './value-clocks.ts';
 
 interface PublishedValuesParts {
   readonly self: NodeId;
@@ -39,6 +41,7 @@ function placeOf(key: string): { readonly agent: AgentId; readonly name: string 
  * a heal keeps the changes that both sides have made to different values. A value belongs to one registration.
  */
 export class PublishedValues {
+  readonly #concurrent = new ConcurrentTexts();
   readonly #parts: PublishedValuesParts;
   readonly #writes: Budgets<NodeId>;
   /** The names for which the gossip has a key, also those of tombstones and of earlier registrations. */
@@ -76,6 +79,28 @@ export class PublishedValues {
       return bytes === undefined ? [] : [[name, Buffer.from(bytes).toString()] as const];
     });
     return values.length === 0 ? undefined : Object.fromEntries(values);
+  }
+
+  /** The vector clocks of a registration's values, ordered by name. */
+  clocksOf(agent: Registration, nameOf: (node: NodeId) => string): readonly ValueClock[] {
+    return [...(this.#names.get(agent.id) ?? [])].toSorted().flatMap((name) => {
+      const { vector = [], siblings = [] } = this.#parts.gossip().get(keyOf(agent.id, name)) ?? {};
+      const resolved = resolve(siblings.filter(({ generation }) => generation === agent.generation));
+      if (resolved === undefined) return [];
+      const clock = vector.map((dot) => dotView(dot, nameOf)).toSorted((a, b) => a.node.localeCompare(b.node, 'en', { numeric: true }));
+      const ranked = [resolved.winner, ...resolved.conflicts];
+      return { name, clock, writes: ranked.map((write) => ({ ...dotView(write.dot, nameOf), value: textIn(write) })) };
+    });
+  }
+
+  /** The agent and the name, if the key of the gossip is that of a value. */
+  subjectOf(key: string): ReturnType<typeof placeOf> {
+    return isValueKey(key) ? placeOf(key) : undefined;
+  }
+
+  /** A write, with its text if this node has had it beside a concurrent one. */
+  writeOf(dot: Dot, nameOf: (node: NodeId) => string): WriteView {
+    return { ...dotView(dot, nameOf), value: this.#concurrent.of(dot) };
   }
 
   /**
@@ -118,6 +143,7 @@ export class PublishedValues {
   onChanged(key: string): void {
     const place = placeOf(key);
     if (place === undefined) return;
+    this.#concurrent.note(this.#siblingsOf(place.agent, place.name));
     const names = this.#names.get(place.agent) ?? new Set();
     this.#keys -= names.size;
     if (this.#parts.gossip().get(key) === undefined) names.delete(place.name);

@@ -8,7 +8,7 @@ import type { NodeKeys } from '../../replica/audit/log-head.ts';
 import { ticksPerHeartbeat } from '../../replica/replica-options.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type PartitionPorts, type PartitionView, partitionView, type SplitGossip } from './partition-ports.ts';
-import { type NameOf, type PartitionStatus, partitionStatus, type SplitsView, splitView } from './partition-views.ts';
+import { type ConflictDetails, type NameOf, type PartitionStatus, partitionStatus, type SplitsView, splitView } from './partition-views.ts';
 import { Partition } from './partition.ts';
 
 export type PartitionChecks = Pick<PartitionPorts, 'onLost' | 'onSettled' | 'encode'>;
@@ -28,6 +28,7 @@ interface NodePartitionPorts {
   /** Undefined if this node doesn't vote. */
   votes(): PartitionView['votes'] | undefined;
   readonly gossip: SplitGossip;
+  readonly values: ConflictDetails;
   readonly nameOf: NameOf;
   /** The names under which attached agents may know this node. */
   ownNames(): readonly string[];
@@ -142,7 +143,7 @@ export class NodePartition {
   history(limit = Infinity): SplitsView {
     const { splits, droppedUntilMs } = this.protocol.history;
     return {
-      items: splits.slice(-limit).map((split) => splitView(split, this.#ports.nameOf)),
+      items: splits.slice(-limit).map((split) => splitView(split, this.#ports.nameOf, this.#ports.values)),
       sinceMs: Math.round(splits.at(-limit - 1)?.endMs ?? Math.max(this.#startMs, droppedUntilMs)),
     };
   }

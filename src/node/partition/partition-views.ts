@@ -1,7 +1,9 @@
+import type { gossipWrite } from '../../contract/answers/agents.ts';
 import type { splitsAnswer } from '../../contract/answers/partition.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { isName, type NodeId, nodeId } from '../../core/ids.ts';
 import type { LinkEvidence, LinkState } from '../../detector/link-watch.ts';
+import type { Dot } from '../../gossip/dot.ts';
 import type { SplitClass } from '../../partition/classify.ts';
 import type { HealReport } from '../../partition/heal/heal-report.ts';
 import { preferredLeaders } from '../../partition/placement.ts';
@@ -102,9 +104,19 @@ export function partitionStatus(
   };
 }
 
-function namedConflict({ key, winnerDot, losers }: HealReport['gossip']['conflicts'][number], nameOf: NameOf) {
+/** The published values, which know more of a conflict than its key and dots. */
+export interface ConflictDetails {
+  subjectOf(key: string): { readonly agent: string; readonly name: string } | undefined;
+  writeOf(dot: Dot, nameOf: NameOf): ViewOf<typeof gossipWrite>;
+}
+
+function namedConflict({ key, winnerDot, losers }: HealReport['gossip']['conflicts'][number], nameOf: NameOf, details: ConflictDetails) {
   const named = (dot: string): string => dot.replace(/^.+(?=:)/, (node) => (isName(node) ? nameOf(nodeId(node)) : node));
-  return { key, winnerDot: named(winnerDot), losers: losers.map(named) };
+  const writes = [winnerDot, ...losers].flatMap((text) => {
+    const [, node = '', counter] = /^(.+):(\d{1,16})$/.exec(text) ?? [];
+    return isName(node) ? details.writeOf({ node: nodeId(node), counter: Number(counter) }, nameOf) : [];
+  });
+  return { key, winnerDot: named(winnerDot), losers: losers.map(named), ...details.subjectOf(key), writes };
 }
 
 export type SplitsView = ViewOf<typeof splitsAnswer>;
@@ -119,7 +131,7 @@ function namedHappening(happening: Split['happenings'][number], nameOf: NameOf):
 }
 
 /** A split with node names instead of ids. */
-export function splitView(split: Split, nameOf: NameOf): SplitView {
+export function splitView(split: Split, nameOf: NameOf, details: ConflictDetails): SplitView {
   const named = (node: NodeId | undefined): string | null => (node === undefined ? null : nameOf(node));
   const { report } = split;
   return {
@@ -137,7 +149,7 @@ export function splitView(split: Split, nameOf: NameOf): SplitView {
         ? null
         : {
             ...report,
-            gossip: { ...report.gossip, conflicts: report.gossip.conflicts.map((conflict) => namedConflict(conflict, nameOf)) },
+            gossip: { ...report.gossip, conflicts: report.gossip.conflicts.map((conflict) => namedConflict(conflict, nameOf, details)) },
             sides: sideNames(report.sides, nameOf),
             leaderBefore: named(report.leaderBefore),
             leaderAfter: named(report.leaderAfter),

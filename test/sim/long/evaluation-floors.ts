@@ -137,6 +137,7 @@ const floors: Readonly<Record<string, number>> = {
   'only-the-addressee': 300,
   'values-agree': 10,
   'values-stay': 100,
+  'conflicts-are-true': 100,
   'last-sign-is-true': 1000,
   'status-is-true': 1000,
   'only-approved-actions-succeed': 5,
