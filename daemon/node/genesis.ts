@@ -19,6 +19,7 @@ import { promotionSchema } from '../../src/contract/promotion.ts';
 import { defined } from '../../src/core/assert.ts';
 import { cellsFrom, maxCells } from '../../src/core/cell.ts';
 import { codeOf, messageOf } from '../../src/core/errors.ts';
+import { isLoopback } from '../../src/core/loopback.ts';
 import { type Layout, type NewNode, seatsOf } from '../../src/placement/layout.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { fillDirectory } from '../cli/files.ts';
@@ -234,10 +235,11 @@ export async function foundCells(
 /** The settings of a node on a machine of its own. Its directory is copied there, so it has its own genesis. */
 const onItsOwn = (host: string) => {
   const everywhere = isIPv6(host) ? '::' : '0.0.0.0';
+  const listening = isLoopback(host) ? host : everywhere;
   return {
     genesis: 'genesis.json',
-    'http-host': everywhere,
-    'peer-host': everywhere,
+    'http-host': listening,
+    'peer-host': listening,
     auth: 'token',
     'http-tls-authority': authorityFile,
   } as const;

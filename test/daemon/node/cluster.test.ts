@@ -26,6 +26,14 @@ describe('daemon: cluster init', () => {
     expect(await refusal('-o', 'k8s-secret', '--release', 'A.b')).to.contain("can't name a StatefulSet");
   });
 
+  it('lets the node of a loopback address listen only there', async () => {
+    await run('cluster', 'init', '--nodes', '2', '--dir', parent, '--hosts', '127.0.0.2,db.example');
+
+    const settingsOf = (node: string) => readFile(join(parent, node, 'node.toml'), 'utf8');
+    expect(await settingsOf('node-1')).to.match(/^http-host = "127.0.0.2"$[^]*^peer-host = "127.0.0.2"$/m);
+    expect(await settingsOf('node-2')).to.match(/^http-host = "0.0.0.0"$[^]*^peer-host = "0.0.0.0"$/m);
+  });
+
   it('reads no token, because QUORATE_TOKEN_FILE may name the one that it makes', async () => {
     const env = { QUORATE_TOKEN_FILE: join(parent, 'admin.token') };
 
