@@ -49,7 +49,7 @@ export function shrink(plan: Plan, found: RunResult, execute: (plan: Plan) => Ru
     const { [setting]: dropped, ...without } = best;
     if (dropped !== undefined) attempt(without);
   }
-  for (const kind of ['models', 'claimers', 'sessions', 'tenants', 'people', 'rivals', 'agents', 'readers', 'writers'] as const) {
+  for (const kind of ['models', 'claimers', 'sessions', 'tenants', 'people', 'rivals', 'teams', 'agents', 'readers', 'writers'] as const) {
     while ((best.clients[kind] ?? 0) > 0 && attempt({ ...best, clients: oneFewer(best.clients, kind) }));
   }
   while (

@@ -38,6 +38,7 @@ export function checkPlan(plan: Plan): void {
     throw new ScenarioError('machines needs a name for each node, and a world without members, deciders, regions and cells');
   checkPeople(plan);
   checkRivals(plan);
+  checkTeams(plan);
   if ((plan.stateVersion ?? 0) > (plan.release ?? newestVersion))
     throw new ScenarioError(`release ${plan.release} doesn't know state version ${plan.stateVersion}`);
 }
@@ -56,6 +57,11 @@ function checkPeople({
   const tight = Object.keys(limits).find((name) => !limitsOfPeople.includes(name));
   if (people > 0 && tight !== undefined)
     throw new ScenarioError(`people count on room for their tasks and keys: leave out people or ${tight}`);
+}
+
+function checkTeams({ clients: { teams = 0, people, rivals = 0, tenants = 0 }, cells = 0, limits, endsQuietly, release }: Plan): void {
+  if (teams > 0 && (people + rivals + tenants + cells > 0 || (limits ?? endsQuietly ?? release) !== undefined))
+    throw new ScenarioError('teams need a plain cluster: leave out people, rivals, tenants, cells, limits, release and quiet end');
 }
 
 function checkRivals({

@@ -9,6 +9,7 @@ const counted = [
   'deciders',
   'people',
   'rivals',
+  'teams',
   'tenants',
   'sessions',
   'publishers',
@@ -81,7 +82,7 @@ export function formatClients({
     count('rivals', rivals),
     areImpatient ? ' impatient' : '',
     more.areWatching === true ? ' watching' : '',
-    ...(['tenants', 'sessions', 'publishers', 'claimers', 'models', 'keys'] as const).map((name) => count(name, more[name])),
+    ...(['teams', 'tenants', 'sessions', 'publishers', 'claimers', 'models', 'keys'] as const).map((name) => count(name, more[name])),
     more.areJoined === true ? ' joined' : '',
   ].join('');
 }

@@ -310,6 +310,8 @@ export interface Clients {
   readonly areImpatient?: true;
   /** Beside the rivals, programs watch a prefix. They are slow, frozen and cut off. */
   readonly areWatching?: true;
+  /** Users of the client library that run drawn programs of steps, calls, waits and votes, one after another. */
+  readonly teams?: number;
   /**
    * Clients that use queues, gates, groups and schedules. With any, six agents and an operator of their own join them.
    */

@@ -1,4 +1,6 @@
 import { followRoute } from '../../src/api/routes/follow.ts';
+import { historyRoutes } from '../../src/api/routes/history.ts';
+import { stepRoutes } from '../../src/api/routes/steps.ts';
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import type { Clock, Timers } from '../../src/core/clock.ts';
 import type { NodeId } from '../../src/core/ids.ts';
@@ -265,7 +267,8 @@ export class NodeProcess {
     );
     this.node = node;
     checked?.watch(node.replica);
-    this.api = { service: node.service, timers, http: new HttpApi(node.service, [followRoute(node.service, timers)]) };
+    const routes = [followRoute(node.service, timers), ...stepRoutes(node.service), ...historyRoutes(node.service)];
+    this.api = { service: node.service, timers, http: new HttpApi(node.service, routes) };
     ownObserver?.assembled(node.replica, clock);
     observer?.started(id, node.replica);
     observer?.watchRenewals(node.replica.requests);

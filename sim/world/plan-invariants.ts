@@ -24,7 +24,7 @@ export function planInvariants(
   return [
     new BatchesAreWhole(ports.hadLiars),
     ...releaseInvariants(world.releases, plan, ports.hadLiars),
-    ...(hasUserClients || plan.clients.areStepping ? [world.steps] : []),
+    ...(hasUserClients || plan.clients.areStepping || (plan.clients.teams ?? 0) > 0 ? [world.steps] : []),
     ...((plan.clients.tenants ?? 0) > 0 ? [world.work] : []),
     ...(hasUserClients
       ? []

@@ -33,7 +33,8 @@ import { Machine, type MachineWorld } from './machine.ts';
 import { startUnixMs } from './machine-clock.ts';
 import { foundingOf, type NodeSettings, settingsOf } from './node-process.ts';
 import { assertMicrotasksRun, runMicrotasks } from '../clients/microtasks.ts';
-import { People } from '../clients/people.ts';
+import { People, type PeopleParts } from '../clients/people.ts';
+import { Teams } from '../clients/teams/teams.ts';
 import { Rivals } from '../clients/rivals/rivals.ts';
 import { VirtualNetwork } from './network.ts';
 import { Operator } from './operator.ts';
@@ -97,7 +98,7 @@ export class World implements MachineWorld {
   /** Undefined in a world in which autopilot only advises. */
   readonly autopilotChecker: AutopilotChecker | undefined;
   /** Undefined in a world without users of the client library. */
-  readonly people: People | Rivals | undefined;
+  readonly people: People | Rivals | Teams | undefined;
   /** Take turns in getting new wanted voters, and work side by side. */
   readonly #operators: readonly [Operator, Operator];
   #wants = 0;
@@ -185,7 +186,7 @@ export class World implements MachineWorld {
     const anyReplica = (): Replica | undefined => this.machines[this.#operatorRandom.below(nodes)]?.replica;
     const operator = (purpose: number): Operator => new Operator({ queue: this.queue, random: this.stream(purpose), anyReplica });
     this.#operators = [operator(streams.operator), operator(streams.secondOperator)];
-    if (plan.clients.people + (plan.clients.rivals ?? 0) > 0) this.people = this.#makePeople();
+    if (plan.clients.people + (plan.clients.rivals ?? 0) + (plan.clients.teams ?? 0) > 0) this.people = this.#makePeople();
     this.load = new Load(this, plan);
     this.workload = new Workload(clientPortsOf(this, copies), this.stream(streams.tenants), this.stream(streams.sessions), sessionChecks);
   }
@@ -202,10 +203,10 @@ export class World implements MachineWorld {
     };
   }
 
-  #makePeople(): People | Rivals {
+  #makePeople(): People | Rivals | Teams {
     assertMicrotasksRun();
     const { nodes, steps, clients } = this.#options.plan;
-    return new (clients.people > 0 ? People : Rivals)({
+    const parts: PeopleParts = {
       queue: this.queue,
       random: this.stream(streams.people),
       nodes,
@@ -214,7 +215,11 @@ export class World implements MachineWorld {
       steps: this.steps,
       isCalm: this.isCalm,
       noteFault: steps.length === 0 ? undefined : (forMs) => this.noteFault(forMs),
-    });
+    };
+    if (clients.people > 0) return new People(parts);
+    if ((clients.rivals ?? 0) > 0) return new Rivals(parts);
+    const voters = () => this.machines.flatMap(({ isUp, isPaused, votes }) => (isUp && !isPaused ? (votes ?? []) : []));
+    return new Teams({ ...parts, voters });
   }
 
   /** True if the plan has no faults. */
