@@ -149,7 +149,9 @@ describe('end to end: the package, installed in an empty folder', function () {
     it('runs the client and the worker of the README', async () => {
       const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? [];
 
-      expect(await evaluate(example.replace("'quorate'", "'quorate-client'"))).to.equal('6\n');
+      expect(await evaluate(example.replace("'quorate'", "'quorate-client'"))).to.match(
+        /^check succeeded$[^]*^ship succeeded\napprove\n$/m,
+      );
     });
 
     it('runs the example of its own README', async () => {
