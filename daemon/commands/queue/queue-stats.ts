@@ -9,7 +9,10 @@ import { tableText } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 
-const durationsSchema = pickFields(queueStatsAnswer.shape.waited, 'count', 'p50Ms', 'p99Ms').loose();
+const durationsSchema = pickFields(queueStatsAnswer.shape.waited, 'count', 'p50Ms', 'p95Ms', 'p99Ms', 'p999Ms')
+  // A node of 1.4.0 lacks these.
+  .partial({ p95Ms: true, p999Ms: true })
+  .loose();
 const figuresSchema = pickFields(queueStatsAnswer, 'submitted', 'waited', 'ran', 'ends', 'breakersOpened', 'outages', 'mostWaiting')
   .extend({ waited: durationsSchema, ran: durationsSchema })
   .loose();
@@ -26,26 +29,28 @@ type Column<T> = readonly [name: string, valueOf: (item: T) => string | number |
 /** Without tasks that their agents have returned: quick workers do that with healthy ones. */
 const endsIn = ({ ends }: Figures, wanted: string): number =>
   ends.reduce((sum, { state, reason, count }) => sum + (state === wanted && (state !== 'pending' || reason !== 'released') ? count : 0), 0);
-const quantile = (of: 'waited' | 'ran', field: 'p50Ms' | 'p99Ms') => (figures: Figures) =>
-  figures[of].count === 0 ? undefined : figures[of][field];
+const quantiles = (of: 'waited' | 'ran', ...names: readonly ('p50' | 'p95' | 'p99' | 'p999')[]): readonly Column<Figures>[] =>
+  names.map((name) => [`${of === 'ran' ? 'run' : 'wait'}_${name}_ms`, (all) => (all[of].count === 0 ? undefined : all[of][`${name}Ms`])]);
 
-const columns: readonly Column<Figures>[] = [
+const counts: readonly Column<Figures>[] = [
   ['submitted', ({ submitted }) => submitted],
   ['started', ({ waited }) => waited.count],
   ['succeeded', (figures) => endsIn(figures, 'succeeded')],
   ['retried', (figures) => endsIn(figures, 'retry_wait') + endsIn(figures, 'pending')],
   ['dead', (figures) => endsIn(figures, 'dead')],
-  ['wait_p50_ms', quantile('waited', 'p50Ms')],
-  ['wait_p99_ms', quantile('waited', 'p99Ms')],
-  ['run_p50_ms', quantile('ran', 'p50Ms')],
-  ['run_p99_ms', quantile('ran', 'p99Ms')],
 ];
-/** A table has no room for these. */
+const tableColumns = [...counts, ...quantiles('waited', 'p50', 'p95', 'p99', 'p999'), ...quantiles('ran', 'p50', 'p95', 'p99', 'p999')];
+/** A new column goes last, because programs may read them by position. */
 const csvColumns: readonly Column<Figures>[] = [
+  ...counts,
+  ...quantiles('waited', 'p50', 'p99'),
+  ...quantiles('ran', 'p50', 'p99'),
   ['cancelled', (figures) => endsIn(figures, 'cancelled')],
   ['expired', (figures) => endsIn(figures, 'expired')],
   ['breakers_opened', ({ breakersOpened }) => breakersOpened],
   ['outages', ({ outages }) => outages],
+  ...quantiles('waited', 'p95', 'p999'),
+  ...quantiles('ran', 'p95', 'p999'),
 ];
 
 /** `queue stats`: the only command that also prints CSV. */
@@ -102,7 +107,7 @@ function show<T extends Figures>(
   items: readonly T[],
   first: readonly Column<T>[],
 ): void {
-  const all = [...first, ...columns, ...(isCsv ? csvColumns : [])];
+  const all = [...first, ...(isCsv ? csvColumns : tableColumns)];
   const head = all.map(([name]) => (isCsv ? name : name.toUpperCase()));
   const row = (item: T): string[] => all.map(([, valueOf]) => String(valueOf(item) ?? (isCsv ? '' : '-')));
   if (isCsv) for (const cells of [head, ...items.map(row)]) printer.line(cells.join(','));

@@ -92,5 +92,6 @@ function viewOf({
 
 function durationsView(all: Durations): ViewOf<typeof queueStatsAnswer>['waited'] {
   const { count, sumMs, maxMs, counts } = all;
-  return { count, sumMs, maxMs, p50Ms: all.quantileMs(0.5), p99Ms: all.quantileMs(0.99), counts };
+  const quantiles = { p50Ms: all.quantileMs(0.5), p95Ms: all.quantileMs(0.95), p99Ms: all.quantileMs(0.99), p999Ms: all.quantileMs(0.999) };
+  return { count, sumMs, maxMs, ...quantiles, counts };
 }

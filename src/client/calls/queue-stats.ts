@@ -7,7 +7,10 @@ interface Durations {
   readonly maxMs: number;
   /** At least half took no longer. */
   readonly p50Ms: number;
+  readonly p95Ms: number;
   readonly p99Ms: number;
+  /** The same for 99.9 %. */
+  readonly p999Ms: number;
   readonly counts: readonly number[];
 }
 

@@ -11,7 +11,9 @@ const durations = named(
     sumMs: int,
     maxMs: int,
     p50Ms: int.describe('at least half took no longer'),
+    p95Ms: int,
     p99Ms: int,
+    p999Ms: int.describe('at least 99.9 % took no longer'),
     counts: z.array(int).describe('one for each of boundsMs, and one for all that took longer'),
   }),
 );

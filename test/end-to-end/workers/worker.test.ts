@@ -337,11 +337,11 @@ describe('end to end: clients and workers', function () {
 
       expect([refused.status, refused.headers.get('retry-after')]).to.deep.equal([429, '30']);
       expect(csv).to.match(
-        /^queue,waiting,running,submitted,started,succeeded,.*\ndefault,.*\nnarrow,1,0,1,0,0,0,0,,,,,0,0,0,0\nshell,0,0,1,1,1,/,
+        /^queue,waiting,running,submitted,started,succeeded,.*\ndefault,.*\nnarrow,1,0,1,0,0,0,0,,,,,0,0,0,0,,,,\nshell,0,0,1,1,1,/,
       );
       expect(table).to.match(/^MINUTE .*\nsucceeded +- +1\n/s);
       const { ran } = await client.queues.stats('shell');
-      expect(ran.count).to.equal(1);
+      expect(ran).to.include({ count: 1, p95Ms: ran.maxMs, p999Ms: ran.maxMs });
       for (const each of stats) expect(each).to.deep.include({ ran });
       expect(await served(`${at(1)}/v1/queue-stats?limit=1`)).to.include({ cursor: 'default' });
       expect(await (await fetch(`${at(3)}/metrics`)).text()).to.contain('\nquorate_queue_tasks{queue="narrow",state="pending"} 1\n');
