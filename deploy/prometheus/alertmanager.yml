@@ -1,7 +1,7 @@
-# Sends the alerts of alerts.yml to three channels, and escalates those that last. See docs/observability.md.
+# Sends the alerts of alerts.yml to four channels, and escalates those that last. See docs/observability.md.
 #
 #   severity  at once       if it still fires
-#   page      pager, chat   after 15 minutes: the second pager and mail
+#   page      pager, chat   after 15 minutes: the second pager, SMS and mail
 #   warning   chat          after 1 hour: mail
 #   ticket    mail, chat    each day: mail
 #   info      chat          after 1 day: mail
@@ -23,6 +23,7 @@ route:
   routes:
     - { matchers: ['severity="page"'], receiver: page, group_wait: 0s, repeat_interval: 30m, continue: true }
     - { matchers: ['severity="page"'], receiver: second-page, group_wait: 15m, repeat_interval: 30m, continue: true }
+    - { matchers: ['severity="page"'], receiver: sms, group_wait: 15m, repeat_interval: 30m, continue: true }
     - { matchers: ['severity="page"'], receiver: mail, group_wait: 15m, continue: true }
     - { matchers: ['severity="warning"'], receiver: mail, group_wait: 1h, repeat_interval: 1d, continue: true }
     - { matchers: ['severity="ticket"'], receiver: mail, repeat_interval: 1d, continue: true }
@@ -53,6 +54,13 @@ receivers:
     pagerduty_configs:
       - routing_key_file: /etc/alertmanager/pagerduty-second-key
         description: '{{ .GroupLabels.alertname }} in {{ .GroupLabels.cluster }} has lasted 15 minutes'
+  # Through Amazon SNS. Give Alertmanager AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or a role that may publish.
+  - name: sms
+    sns_configs:
+      - sigv4: { region: us-east-1 }
+        phone_number: '+12025550100'
+        send_resolved: false
+        message: '{{ .GroupLabels.alertname }} in {{ .GroupLabels.cluster }}: {{ (index .Alerts 0).Annotations.summary }}'
   - name: chat
     slack_configs:
       - api_url_file: /etc/alertmanager/slack-url

@@ -22,7 +22,7 @@ describe('end to end: the files for Prometheus, Alertmanager and Grafana', () =>
 
     expect(run('amtool', ['check-config', 'alertmanager.yml'])).to.include({ status: 0 });
     expect(['page', 'warning', 'ticket', 'info', 'unknown'].map(channelsOf)).to.deep.equal([
-      'page,second-page,mail,chat',
+      'page,second-page,sms,mail,chat',
       'mail,chat',
       'mail,chat',
       'mail,chat',
