@@ -33,19 +33,29 @@ function tracesOf(keys: NodeKeys, env: Environment, logger: Logger): TelemetrySe
   const setting = (name: string, form: Form) => valid(`EXPORTER_OTLP_TRACES_${name}`, form) ?? valid(`EXPORTER_OTLP_${name}`, form);
   if (valid('SDK_DISABLED', forms.boolean)?.toLowerCase() === 'true') return undefined;
   if (valid('TRACES_EXPORTER', forms.exporter)?.toLowerCase() === 'none') return undefined;
-  const base = valid('EXPORTER_OTLP_ENDPOINT', forms.url);
-  const url = valid('EXPORTER_OTLP_TRACES_ENDPOINT', forms.url) ?? (base && `${base.replace(/\/$/, '')}/v1/traces`);
+  const named = setting('PROTOCOL', forms.protocol)?.toLowerCase();
+  const protocol = protocols.find((each) => each === named) ?? 'http/json';
+  const urlIn = (name: string): string | undefined => {
+    const text = given(name);
+    // The endpoint of gRPC may lack its scheme.
+    if (protocol !== 'grpc' || text === undefined || !/^[^/@]+:\d+$/.test(text)) return valid(name, forms.url);
+    const url = `${setting('INSECURE', forms.boolean)?.toLowerCase() === 'true' ? 'http' : 'https'}://${text}`;
+    return isHttpUrl(url) ? url : valid(name, forms.url);
+  };
+  const base = urlIn('EXPORTER_OTLP_ENDPOINT');
+  const url = urlIn('EXPORTER_OTLP_TRACES_ENDPOINT') ?? (base && `${base.replace(/\/$/, '')}/v1/traces`);
   if (url === undefined) return undefined;
-  setting('PROTOCOL', forms.protocol);
   for (const [name, instead] of unsupported) if (given(name) !== undefined) logger.warn({}, `OTEL_${name} is ignored: ${instead}`);
   const timeoutMs = Math.min(Number(setting('TIMEOUT', forms.timeout) ?? 10_000) || Infinity, maxTimerMs);
   const service = given('SERVICE_NAME');
   const resource = Object.fromEntries(baggageOf(given('RESOURCE_ATTRIBUTES') ?? ''));
   if (service !== undefined) resource['service.name'] = service;
   const headers = Object.fromEntries(baggageOf(setting('HEADERS', forms.headers) ?? ''));
-  logger.info({ collector: new URL(url).origin, sample: keys['trace-sample'] }, 'sending traces');
-  return { url, headers, resource, timeoutMs, shares: sharesIn(keys['trace-sample']), slowMs: keys['trace-slow'] };
+  logger.info({ collector: new URL(url).origin, protocol, sample: keys['trace-sample'] }, 'sending traces');
+  return { protocol, url, headers, resource, timeoutMs, shares: sharesIn(keys['trace-sample']), slowMs: keys['trace-slow'] };
 }
+
+const protocols = ['http/json', 'http/protobuf', 'grpc'] as const;
 
 interface Form {
   readonly accepts: (text: string) => boolean;
@@ -56,7 +66,7 @@ const forms = {
   boolean: { accepts: (text) => /^(true|false)$/i.test(text), wanted: 'true or false' },
   exporter: { accepts: (text) => /^none$|\botlp\b/i.test(text), wanted: 'otlp or none' },
   url: { accepts: isHttpUrl, wanted: 'a URL such as http://127.0.0.1:4318' },
-  protocol: { accepts: (text) => /^http\//i.test(text), wanted: 'http/json, not gRPC; name the port for HTTP, usually 4318' },
+  protocol: { accepts: (text) => protocols.some((each) => each === text.toLowerCase()), wanted: protocols.join(' or ') },
   timeout: { accepts: (text) => /^\d+$/.test(text), wanted: 'a number of milliseconds, or 0 for no limit' },
   headers: { accepts: areHeaders, wanted: 'comma-separated name=value pairs' },
 } satisfies Record<string, Form>;

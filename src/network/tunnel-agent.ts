@@ -51,7 +51,7 @@ const escapedBytes = (text: string): Buffer =>
   );
 
 /** A refusal of the proxy is an error of the connection, so that no caller takes it for an answer of the server. */
-async function tunnelThrough(proxy: URL, target: string): Promise<Duplex> {
+export async function tunnelThrough(proxy: URL, target: string): Promise<Duplex> {
   const { protocol, hostname, port, username, password, origin } = proxy;
   const credentials = escapedBytes(`${username}:${password}`).toString('base64');
   const host = bareHost(hostname);

@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { silentLogger } from '../../src/core/logger.ts';
 import { Courier } from '../../src/node/telemetry/courier.ts';
-import { collectorOf, type SpanSource } from '../../src/node/telemetry/otlp.ts';
+import { collectorOf } from '../../src/node/telemetry/otlp.ts';
+import type { SpanSource } from '../../src/node/telemetry/spans.ts';
 import { until } from '../support/polling.ts';
 import { WebReceiver } from '../support/processes/web-receiver.ts';
 
@@ -26,7 +27,13 @@ describe('api: spans on their way to a collector', () => {
 
   beforeEach(async () => {
     [receiver, leader, made] = [new WebReceiver(), 'self', 0];
-    const collector = collectorOf({ url: `${await receiver.start()}/v1/traces`, headers: {}, resource: {}, timeoutMs: 10_000 });
+    const collector = collectorOf({
+      protocol: 'http/json',
+      url: `${await receiver.start()}/v1/traces`,
+      headers: {},
+      resource: {},
+      timeoutMs: 10_000,
+    });
     courier = new Courier(collector, { leader: () => leader, keepMs: 5000, clock: { monotonicMs: () => nowMs }, logger: silentLogger });
   });
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
 import { QueueStats } from '../../src/node/work/queue-stats.ts';
-import type { TraceSpan } from '../../src/node/telemetry/otlp.ts';
+import type { TraceSpan } from '../../src/node/telemetry/spans.ts';
 import { TaskMetrics } from '../../src/node/telemetry/task-metrics.ts';
 import { isChosen, submitterOf, traceparentOf, type TraceShares } from '../../src/node/telemetry/trace-context.ts';
 import { idSeedOf, spanIdOf, traceIdOf } from '../../src/node/telemetry/trace-ids.ts';
@@ -42,8 +42,7 @@ class TracedLog extends WorkLog {
   /** The spans of a task, each as its reason or outcome and its duration. */
   storyOf(id: string): readonly string[] {
     return this.spans.flatMap(({ attributes, startTs, endTs }) => {
-      const items = JSON.parse(`[${attributes.filter(Boolean).join()}]`) as { key: string; value: { stringValue?: string } }[];
-      const all = Object.fromEntries(items.map(({ key, value }) => [key, value.stringValue]));
+      const all = Object.fromEntries(attributes.flatMap((group) => Object.entries(group)));
       return all['messaging.message.id'] === id
         ? `${all['quorate.wait.reason'] ?? all['quorate.outcome'] ?? 'send'} ${endTs - startTs}`
         : [];

@@ -1,5 +1,5 @@
 import type { NotifierSetup } from '../../state/notifier.ts';
-import type { Posting } from '../telemetry/courier.ts';
+import type { Posting } from '../telemetry/channel.ts';
 import { messageIdOf, signedPosting, type WebhookSender, withoutBrackets } from '../telemetry/notifications.ts';
 import type { BatchSummary } from './summaries.ts';
 

@@ -8,7 +8,9 @@ import type { Clock } from '../../core/clock.ts';
 import type { NotifierSetup } from '../../state/notifier.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import type { NodeService } from '../service.ts';
-import { askedMs, postAlone } from '../telemetry/courier.ts';
+import { type Posting, postInTime, type Response } from '../telemetry/channel.ts';
+import { askedMs } from '../telemetry/courier.ts';
+import { HttpChannel } from '../telemetry/http-channel.ts';
 import type { WebhookSender } from '../telemetry/notifications.ts';
 import { stalledTasksOf } from '../work/stalled-tasks.ts';
 import { postingOf } from './formats.ts';
@@ -142,10 +144,15 @@ export class Notifier {
     return first && summaryOfStalls([first, ...others], ts);
   }
 
+  async #postAlone(url: string, posting: Posting): Promise<Response> {
+    const channel = new HttpChannel(url);
+    return await postInTime(channel, posting, requestMs, this.#stopped.signal).finally(() => channel.close());
+  }
+
   /** Returns why it has failed, if it has. That is only a code, because messages and responses may quote the URL. */
   async #post(setup: NotifierSetup, summary: BatchSummary): Promise<string | undefined> {
     const { url, ...posting } = postingOf(setup, summary, this.#parts);
-    const { failure, waitMs = 0 } = await postAlone(url, posting, { requestMs, signal: this.#stopped.signal }).then(
+    const { failure, waitMs = 0 } = await this.#postAlone(url, posting).then(
       ({ status, retryAfter }) => ({
         failure: status >= 200 && status < 300 ? undefined : `the receiver has answered ${status}`,
         waitMs: askedMs(retryAfter),

@@ -1,19 +1,15 @@
-import { addAbortListener } from 'node:events';
-import { Agent as HttpAgent, type IncomingMessage, request as httpRequest } from 'node:http';
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { retryPauseMs } from '../../core/backoff.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Logger } from '../../core/logger.ts';
-import { proxyFor } from '../../network/proxy-choice.ts';
 import { retryAfterMsIn } from '../../network/retry-after.ts';
-import { TunnelAgent } from '../../network/tunnel-agent.ts';
+import { type Channel, type Posting, postInTime, type Response } from './channel.ts';
 
 /** A receiver of POST requests, and how items reach it. Sizes are in the unit that is counted, such as spans. */
 export interface Receiver<T> {
   /** Its name in the log. The URL is never logged, because it may be a secret. */
   readonly name: string;
-  readonly url: string;
+  readonly connect: () => Channel;
   readonly maxQueued: number;
   /** A request takes items until it has this size. */
   readonly batchSize: number;
@@ -25,14 +21,8 @@ export interface Receiver<T> {
   readonly isTemporary: (status: number) => boolean;
   /** Called for every try. Undefined: the items are no longer of interest. */
   readonly requestFor: (items: readonly T[]) => Posting | undefined;
-  /** How much of a batch the receiver has rejected, by the text of a successful response. */
-  readonly rejectedIn?: (response: string) => number;
-}
-
-export interface Posting {
-  readonly headers: Readonly<Record<string, string>>;
-  /** JSON text. */
-  readonly body: string;
+  /** How much of a batch the receiver has rejected, by the body of a successful response. */
+  readonly rejectedIn?: (response: Uint8Array) => number;
 }
 
 export interface CourierPorts {
@@ -58,18 +48,10 @@ interface Parcel<T> {
 const backoff = { firstMs: 500, maxMs: 15_000 };
 /** Time that a stopping node gives the receiver. */
 const farewellMs = 1000;
-const maxResponseLength = 4096;
 const warnEveryMs = 60_000;
 
 /** The longest pause that a receiver can ask for. */
 const maxAskedMs = 3_600_000;
-
-interface Response {
-  /** 0 if there was none. */
-  readonly status: number;
-  readonly text: string;
-  readonly retryAfter?: string | undefined;
-}
 
 /** The pause that `Retry-After` asks for, within our limit. */
 export function askedMs(retryAfter = ''): number | undefined {
@@ -90,7 +72,7 @@ export class Courier<T> {
   readonly #receiver: Receiver<T>;
   readonly #ports: CourierPorts;
   /** Made for the first request, so that a wrong proxy fails requests, and not the node. */
-  #agent: HttpAgent | undefined;
+  #channel: Channel | undefined;
   readonly #stopped = new AbortController();
   readonly #spare: Parcel<T>[] = [];
   #spareSize = 0;
@@ -125,7 +107,7 @@ export class Courier<T> {
     const timer = setTimeout(() => this.#stopped.abort(), farewellMs);
     await this.#sending;
     clearTimeout(timer);
-    this.#agent?.destroy();
+    this.#channel?.close();
   }
 
   #queue(parcel: Parcel<T>): void {
@@ -169,19 +151,19 @@ export class Courier<T> {
 
   /** Returns why the batch has failed, if it has. If the receiver asks for a pause, the batch returns to the queue. */
   async #deliver(batch: readonly Parcel<T>[]): Promise<string | undefined> {
-    const { url, requestMs, requestFor, isTemporary, rejectedIn, giveUpMs } = this.#receiver;
+    const { connect, requestMs, requestFor, isTemporary, rejectedIn, giveUpMs } = this.#receiver;
     const { clock } = this.#ports;
     const { signal } = this.#stopped;
-    const agent = (this.#agent ??= agentFor(url));
+    const channel = (this.#channel ??= connect());
     const endMs = clock.monotonicMs() + giveUpMs;
     for (let failures = 1; ; failures++) {
       const posting = requestFor(batch.map(({ item }) => item));
       if (posting === undefined) return undefined;
-      const { status, text, retryAfter } = await postJson(url, posting, { agent, requestMs, signal }).catch(
-        (error: unknown): Response => ({ status: 0, text: String(error) }),
+      const { status, reason, body, retryAfter } = await postInTime(channel, posting, requestMs, signal).catch(
+        (error: unknown): Response => ({ status: 0, reason: String(error), body: new Uint8Array() }),
       );
       if (status >= 200 && status < 300) {
-        const rejected = Math.min(rejectedIn?.(text) ?? 0, sizeOf(batch));
+        const rejected = Math.min(rejectedIn?.(body) ?? 0, sizeOf(batch));
         this.counts.sent += sizeOf(batch) - rejected;
         if (rejected > 0) this.#drop(rejected, 'it has rejected a part');
         return undefined;
@@ -193,7 +175,7 @@ export class Courier<T> {
         this.#dueSize += sizeOf(batch);
         return undefined;
       }
-      const failure = status === 0 ? text : `it has answered ${status}`;
+      const failure = reason ?? `it has answered ${status}`;
       const pauseMs = retryPauseMs(backoff, failures);
       if ((status !== 0 && !isTemporary(status)) || clock.monotonicMs() + pauseMs > endMs) return failure;
       await sleep(pauseMs, undefined, { signal }).catch(() => {});
@@ -208,52 +190,4 @@ export class Courier<T> {
     this.#warnedMs = nowMs;
     this.#ports.logger.warn({ reason, dropped: this.counts.dropped }, `dropped what was meant for ${this.#receiver.name}`);
   }
-}
-
-const isSecure = (url: string): boolean => new URL(url).protocol === 'https:';
-
-/** Keeps the connections to a receiver, through the environment's proxy. @throws Error if the proxy is no URL. */
-function agentFor(url: string): HttpAgent {
-  const proxy = proxyFor(new URL(url), process.env);
-  return proxy === undefined ? new (isSecure(url) ? HttpsAgent : HttpAgent)({ keepAlive: true }) : new TunnelAgent(proxy);
-}
-
-/** Posts once, and follows no redirect. */
-async function postJson(
-  url: string,
-  { headers, body }: Posting,
-  { agent, requestMs, signal }: { readonly agent: HttpAgent; readonly requestMs: number; readonly signal: AbortSignal },
-): Promise<Response> {
-  const options = { agent, signal, method: 'POST', headers: { ...headers, 'content-type': 'application/json' } };
-  const request = (isSecure(url) ? httpsRequest : httpRequest)(url, options);
-  const { promise: answered, resolve, reject } = Promise.withResolvers<IncomingMessage>();
-  // Node.js reports the end of a request only once the request has its socket, which a proxy may delay.
-  const fail = (error: Error): void => {
-    request.destroy(error);
-    reject(error);
-  };
-  const timer = setTimeout(() => fail(new Error(`no response within ${requestMs} ms`)), requestMs);
-  const listening = addAbortListener(signal, () => fail(new Error('the node is stopping')));
-  try {
-    request.on('response', resolve).on('error', reject);
-    // A response that switches protocols causes neither.
-    request.on('close', () => reject(new Error('the connection was closed'))).end(body);
-    const response = await answered;
-    let text = '';
-    for await (const piece of response) if ((text += String(piece)).length > maxResponseLength) break;
-    return { status: response.statusCode ?? 0, text, retryAfter: response.headers['retry-after'] };
-  } finally {
-    clearTimeout(timer);
-    listening[Symbol.dispose]();
-  }
-}
-
-/** The same on a connection of its own. */
-export async function postAlone(
-  url: string,
-  posting: Posting,
-  limits: { readonly requestMs: number; readonly signal: AbortSignal },
-): Promise<Response> {
-  const agent = agentFor(url);
-  return await postJson(url, posting, { agent, ...limits }).finally(() => agent.destroy());
 }

@@ -10,7 +10,9 @@ import { isDecidedBy } from '../../tasks/graph.ts';
 import { isWaiting, type Task } from '../../tasks/task.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
 import { hasFailed, waitingAtBatch, waitingAtPayer, waitingAtQueue, waitingAtTask, type WaitingItem } from '../work/waiting.ts';
-import type { Posting, Receiver } from './courier.ts';
+import type { Posting } from './channel.ts';
+import type { Receiver } from './courier.ts';
+import { HttpChannel } from './http-channel.ts';
 import type { TaskChange } from './task-spans.ts';
 
 export interface NotifySettings {
@@ -189,7 +191,7 @@ export interface WebhookSender {
 /** The URL for notifications as the receiver of a courier. Headers and signatures are those of Standard Webhooks. */
 export const webhookOf = ({ url, secret }: NotifySettings, sender: WebhookSender): Receiver<Notice> => ({
   name: 'notify-url',
-  url,
+  connect: () => new HttpChannel(url),
   maxQueued: maxNotices,
   batchSize: 1,
   gatherMs: 0,

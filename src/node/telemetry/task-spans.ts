@@ -3,7 +3,7 @@ import type { StateEvent } from '../../tasks/events.ts';
 import { indexOfFence, type Task } from '../../tasks/task.ts';
 import { textHash } from '../../tasks/text-hash.ts';
 import { isLoss } from '../../tasks/transitions.ts';
-import { type Attributes, attributesOf, type SpanName, type TraceSpan } from './otlp.ts';
+import type { Attributes, SpanName, TraceSpan } from './spans.ts';
 import type { StepTime } from './step-times.ts';
 import { sendSpanOf, submitterOf, type TracedTask } from './trace-context.ts';
 import { type IdSeed, spanIdOf } from './trace-ids.ts';
@@ -23,8 +23,10 @@ export type Stretch = { readonly startTs: number; readonly endTs: number } & (
 );
 
 const maxErrorLength = 1024;
-const operation = (name: string): Attributes => attributesOf({ 'messaging.operation.type': name, 'messaging.operation.name': name });
-const [system, sending, processing] = [attributesOf({ 'messaging.system': 'quorate' }), operation('send'), operation('process')];
+const operation = (name: string): Attributes => ({ 'messaging.operation.type': name, 'messaging.operation.name': name });
+const system = { 'messaging.system': 'quorate' };
+const sending = operation('send');
+const processing = operation('process');
 const answered: ReadonlySet<unknown> = new Set(['failed', 'attempts_exhausted', 'not_retryable']);
 
 export const attemptOutcomes = ['succeeded', 'failed', 'lost', 'cancelled', 'released'] as const;
@@ -111,7 +113,7 @@ export function stepSpans(
     kind: 'internal',
     startTs: startedTs,
     endTs: ts,
-    attributes: [system, common, attributesOf({ 'quorate.step.name': name, 'quorate.step.kind': type })],
+    attributes: [system, common, { 'quorate.step.name': name, 'quorate.step.kind': type }],
     error: failed ? 'failed' : undefined,
   }));
 }
@@ -130,8 +132,8 @@ function stretchSpan(stretch: Stretch, { send, type, common, ending }: Surroundi
   const outcome = isWait ? undefined : attemptOutcomeOf(stretch.event);
   const hasFailed = !isWait && (outcome === 'failed' || outcome === 'lost' || ending?.state === 'dead');
   const errorType = ending?.state === 'expired' ? 'expired' : hasFailed ? (stretch.event.reason ?? 'failed') : undefined;
-  const own = isWait ? [attributesOf({ 'quorate.wait.reason': stretch.why })] : attemptAttributes(stretch.event, stretch.attempt);
-  const result = attributesOf({ 'quorate.outcome': outcome, 'quorate.task.state': ending?.state, 'error.type': errorType });
+  const own = isWait ? [{ 'quorate.wait.reason': stretch.why }] : attemptAttributes(stretch.event, stretch.attempt);
+  const result = { 'quorate.outcome': outcome, 'quorate.task.state': ending?.state, 'error.type': errorType };
   return {
     traceId: send.traceId,
     traceState: send.traceState,
@@ -157,17 +159,17 @@ function commonAttributes({ id, type, queue, extras }: Pick<Task, 'id' | 'type' 
   };
   // With a prefix, so that a submitter can't forge the other attributes.
   if (extras?.baggage !== undefined) for (const [name, value] of baggageOf(extras.baggage)) attributes[`baggage.${name}`] = value;
-  return attributesOf(attributes);
+  return attributes;
 }
 
 function attemptAttributes({ fence, ran }: TaskChange, attempt: number): readonly Attributes[] {
-  const basic = [processing, attributesOf({ 'quorate.agent': ran?.agent, 'quorate.attempt': attempt, 'quorate.fence': fence })];
+  const basic = [processing, { 'quorate.agent': ran?.agent, 'quorate.attempt': attempt, 'quorate.fence': fence }];
   if (ran?.usage === undefined) return basic;
   const amounts = Object.entries(ran.usage);
   const usage = Object.fromEntries(amounts.map(([unit, amount]) => [`quorate.usage.${unit}`, amount]));
   // Tokens are the only sign that the agent is a language model.
   const tokens = amounts.filter(([unit]) => unit.endsWith('tokens'));
-  if (tokens.length === 0) return [...basic, attributesOf(usage)];
+  if (tokens.length === 0) return [...basic, usage];
   const model = Object.fromEntries(tokens.map(([unit, amount]) => [`gen_ai.usage.${unit === 'tokens' ? 'total_tokens' : unit}`, amount]));
-  return [...basic, attributesOf({ ...usage, 'gen_ai.operation.name': 'invoke_agent', 'gen_ai.agent.name': ran.agent, ...model })];
+  return [...basic, { ...usage, 'gen_ai.operation.name': 'invoke_agent', 'gen_ai.agent.name': ran.agent, ...model }];
 }

@@ -1,7 +1,7 @@
 import { validTraceparent } from '../../core/traceparent.ts';
 import type { Task } from '../../tasks/task.ts';
 import { textHash } from '../../tasks/text-hash.ts';
-import type { SpanName } from './otlp.ts';
+import type { SpanName } from './spans.ts';
 import { contextOf, type IdSeed, idSeedOf, spanIdOf, traceIdOf } from './trace-ids.ts';
 
 // The place of a task in a trace, and the choice of traces. Both follow from the log alone.

@@ -6,7 +6,7 @@ import { queueGates } from '../../tasks/gates/all.ts';
 import { keyGate } from '../../tasks/gates/key.ts';
 import { indexOfFence, isTerminal, type Task } from '../../tasks/task.ts';
 import { voteName, type VoteView } from '../../voting/vote-views.ts';
-import { attributesOf, type SpanSource, type TraceSpan } from './otlp.ts';
+import type { SpanSource, TraceSpan } from './spans.ts';
 import { StepTimes } from './step-times.ts';
 import { attemptOutcomeOf, stepSpans, stretchesOf, type TaskChange, taskSpans, type TraceStep } from './task-spans.ts';
 import { isChosen, isInShare, sendSpanOf, soleSpanOf, type TraceShares } from './trace-context.ts';
@@ -193,7 +193,7 @@ export class Traces {
       'error.type': error,
     };
     const span = { ...soleSpanOf(`vote ${id}`), parentSpanId: undefined, name: `decide ${subject}`, startTs, endTs };
-    return { ...span, kind: 'internal', attributes: [attributesOf(attributes)], error, link: task && sendSpanOf(task) };
+    return { ...span, kind: 'internal', attributes: [attributes], error, link: task && sendSpanOf(task) };
   }
 
   #onKey(event: NodeEvent & { readonly kind: 'key' }): void {
@@ -208,7 +208,7 @@ export class Traces {
       kind: 'internal',
       startTs: ts,
       endTs: ts,
-      attributes: [attributesOf({ 'quorate.key': key, 'quorate.index': index })],
+      attributes: [{ 'quorate.key': key, 'quorate.index': index }],
     });
     if (isInShare(subject, share)) this.#parts.send(() => [spanOf()], 1);
   }

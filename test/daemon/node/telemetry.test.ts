@@ -39,7 +39,7 @@ describe('daemon: settings of traces and notifications', () => {
     OTEL_EXPORTER_OTLP_HEADERS: 'a=%0A',
     OTEL_EXPORTER_OTLP_TIMEOUT: '10s',
     OTEL_EXPORTER_OTLP_TRACES_TIMEOUT: '-1',
-    OTEL_EXPORTER_OTLP_PROTOCOL: 'GRPC',
+    OTEL_EXPORTER_OTLP_PROTOCOL: 'thrift',
     OTEL_SDK_DISABLED: 'yes',
     OTEL_TRACES_SAMPLER: 'always_on',
   }))
