@@ -74,7 +74,7 @@ export class StepWaits {
   onAwaited(name: string): void {
     if (!this.#awaited.has(name)) return;
     this.#ownWork.forget();
-    this.hold(0);
+    this.#wake();
   }
 
   /** Resolves to the step that the wait becomes. `request` is called unless the wait is open already. */
@@ -83,6 +83,7 @@ export class StepWaits {
     const { seen } = order;
     const outcome = new Promise<PlacedStep | undefined>((resolve) => this.#awaited.set(name, resolve));
     this.onAwaited(name);
+    this.hold(0);
     if (!this.#isServing) void this.#serve();
     if (!logbook.openWaits.has(name)) {
       const made = request();

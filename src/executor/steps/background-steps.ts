@@ -19,6 +19,7 @@ export class BackgroundSteps {
   readonly #ended: AbortSignal;
   /** The calls, as verb and name. */
   readonly #losers = new Set<string>();
+  readonly #arrived = new Set<string>();
   readonly #left = new Set<string>();
   readonly #open = new Set<Promise<unknown>>();
   #family: ProcessFamily | undefined;
@@ -40,8 +41,14 @@ export class BackgroundSteps {
 
   /** After the end of the script, no call begins. */
   admits(call: string): boolean {
-    if (this.#lastLook !== undefined) this.#left.add(call.split(' ', 2).join(' '));
+    (this.#lastLook === undefined ? this.#arrived : this.#left).add(call.split(' ', 2).join(' '));
     return this.#lastLook === undefined;
+  }
+
+  /** Resolves once each call that the script has begun has reached the worker. */
+  async untilAllArrived(): Promise<void> {
+    do await pause(realSurroundings, execMs, this.#ended);
+    while (!this.#ended.aborted && this.#lastLook === undefined && (await this.#running()).some((call) => !this.#arrived.has(call)));
   }
 
   /** Settles like the outcome of a call, once the call may be answered. */

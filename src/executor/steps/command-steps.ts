@@ -44,8 +44,6 @@ export interface CommandStepsParts {
 /** Saved with a step whose command has read its stdin to the end. */
 const drainedNote = 'read stdin';
 
-/** How long a wait with `&` keeps its task, so that the waits which the script begins beside it arrive. */
-const siblingsMs = 2000;
 /** How long a script may work outside steps after an answer, beside an open wait that may have lost a race. */
 const scriptPatienceMs = 60_000;
 const waitVerbs: ReadonlySet<string> = new Set(['sleep', 'wait', 'ask', 'vote', 'call', 'join']);
@@ -86,6 +84,7 @@ export class CommandSteps {
 
   /** The waits that are still open have lost a race, and must not hold up the work after the script. */
   onScriptEnded(): void {
+    this.#mayHaveWinner = true;
     if (this.#parts.values.size > 0) holdRun(this.#parts.context, Infinity);
   }
 
@@ -111,7 +110,7 @@ export class CommandSteps {
     const outcome = this.#earlier.get(name) ?? begin();
     this.#parts.values.set(name, outcome);
     const isWait = waitVerbs.has(call.is);
-    if (isWait) this.#onWait(isBackground);
+    if (isWait) void this.#onWait(isBackground);
     const onOutcome = (): void => this.#onOutcome(isBackground);
     outcome.then(onOutcome, onOutcome);
     const [end] = await Promise.allSettled([this.#parts.background.track(outcome, { isBackground, isWait })]);
@@ -121,9 +120,14 @@ export class CommandSteps {
       : { is: 'error', why: messageOf(end.reason), hasDrained };
   }
 
-  #onWait(isBackground: boolean): void {
+  /** A wait with `&` keeps the task until the calls that the script has begun beside it have arrived. */
+  async #onWait(isBackground: boolean): Promise<void> {
+    const { context, background } = this.#parts;
     this.#mayHaveWinner &&= isBackground;
-    if (isBackground) holdRun(this.#parts.context, this.#mayHaveWinner ? scriptPatienceMs : siblingsMs);
+    if (!isBackground) return;
+    holdRun(context, scriptPatienceMs);
+    await background.untilAllArrived();
+    if (!this.#mayHaveWinner) holdRun(context, 0);
   }
 
   #onOutcome(isBackground: boolean): void {

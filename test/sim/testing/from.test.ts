@@ -19,6 +19,7 @@ async function prepare(ctx: TaskContext): Promise<unknown> {
   got.push(await ctx.spawn('mails', [{ type: 'mail', payload: 3, delayMs: 200 }, { type: 'mail' }, { type: 'unknown', deadlineMs: 10 }]));
   got.push(await ctx.join('sent', 'mails'), await ctx.join('best', 'offers', { first: true }));
   got.push(await ctx.spawn('none', []), await ctx.join('nothing', 'none'));
+  got.push(await Promise.all([ctx.call('receipt', 'mail', 4), ctx.call('bounce', 'mail', null).catch(String)]));
   if (ctx.saved === undefined) await ctx.save(Math.random());
   return [...got, ctx.saved];
 }

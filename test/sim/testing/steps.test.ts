@@ -138,6 +138,16 @@ describe('quorate/testing with steps', () => {
       expect(await client.tasks.get('order-1')).to.include({ state: 'dead' });
     }));
 
+  it('runs calls and a race, and skips the sleep that wins it', () =>
+    simulate(small, async (simulation) => {
+      simulation.worker().onTask('price', ({ payload }) => 2 * Number(payload));
+      await begin(simulation, async (_, ctx) => {
+        const prices = await Promise.all([1, 2].map((item) => ctx.call(`price ${item}`, 'price', item)));
+        return await Promise.race([ctx.waitFor('paid'), ctx.sleep('patience', '1d').then(() => prices)]);
+      });
+      expect(await resultOf(simulation)).to.deep.equal([2, 4]);
+    }));
+
   it('skips one wait after the other, and no further than it is told', () =>
     simulate(small, async (simulation) => {
       const { skip, client } = simulation;
