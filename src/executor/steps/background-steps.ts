@@ -9,6 +9,11 @@ const stepCommand = /^(?:\S*\/)?(?:env|node|nodejs|npm) .*?\bquorate\S* step ((?
 /** Time in which a process that the shell has forked last becomes its program. */
 const execMs = 200;
 
+interface CallFacts {
+  readonly isBackground: boolean;
+  readonly isWait: boolean;
+}
+
 /**
  * Finds the calls of `quorate step … &` for which a script has not waited. It looks at processes, because such a call
  * may reach the worker only after the script has ended.
@@ -17,14 +22,18 @@ const execMs = 200;
  */
 export class BackgroundSteps {
   readonly #ended: AbortSignal;
-  /** The calls, as verb and name. */
+  /** The calls, as their verb and the first word of their name. */
   readonly #losers = new Set<string>();
   readonly #arrived = new Set<string>();
+  /** Those that ran while another was answered. Unlike the losers, they needn't have `/dev/null` as their stdin. */
+  readonly #overtaken = new Set<string>();
   readonly #left = new Set<string>();
   readonly #open = new Set<Promise<unknown>>();
   #family: ProcessFamily | undefined;
   /** Set once the script has ended. */
   #lastLook: Promise<void> | undefined;
+  /** The look at the processes after the newest outcome. */
+  #answering: Promise<void> | undefined;
   #forgotten: string | undefined;
 
   constructor(ended: AbortSignal) {
@@ -41,27 +50,38 @@ export class BackgroundSteps {
 
   /** After the end of the script, no call begins. */
   admits(call: string): boolean {
-    (this.#lastLook === undefined ? this.#arrived : this.#left).add(call.split(' ', 2).join(' '));
+    (this.#lastLook === undefined ? this.#arrived : this.#left).add(call);
     return this.#lastLook === undefined;
   }
 
-  /** Resolves once each call that the script has begun has reached the worker. */
-  async untilAllArrived(): Promise<void> {
-    do await pause(realSurroundings, execMs, this.#ended);
-    while (!this.#ended.aborted && this.#lastLook === undefined && (await this.#running()).some((call) => !this.#arrived.has(call)));
+  /** Whether the script may have gone on without this call. Resolves once all calls that it has begun have arrived. */
+  async mayHaveLost(call: string): Promise<boolean> {
+    while (!this.#ended.aborted && (await this.#running()).some((each) => !this.#arrived.has(each) && !this.#left.has(each)))
+      await pause(realSurroundings, execMs, this.#ended);
+    await this.#answering;
+    return this.#lastLook !== undefined || this.#overtaken.has(call);
   }
 
   /** Settles like the outcome of a call, once the call may be answered. */
-  async track<Value>(
-    outcome: Promise<Value>,
-    { isBackground, isWait }: { readonly isBackground: boolean; readonly isWait: boolean },
-  ): Promise<Value> {
+  async track<Value>(call: string, outcome: Promise<Value>, { isBackground, isWait }: CallFacts): Promise<Value> {
     if (!isWait) this.#open.add(outcome);
     try {
       return await outcome;
     } finally {
       this.#open.delete(outcome);
-      if (isBackground && this.#lastLook === undefined) for (const call of await this.#running()) this.#losers.add(call);
+      if (this.#lastLook === undefined) {
+        this.#answering = this.#lookAtAnswer(call, isBackground);
+        await this.#answering;
+      }
+    }
+  }
+
+  async #lookAtAnswer(call: string, isBackground: boolean): Promise<void> {
+    const running = await this.#running();
+    const own = running.indexOf(call);
+    for (const [at, each] of running.entries()) {
+      if (isBackground) this.#losers.add(each);
+      if (at !== own) this.#overtaken.add(each);
     }
   }
 

@@ -69,8 +69,6 @@ export class CommandSteps {
   readonly #scopes = new Map<string, ReturnType<typeof AsyncLocalStorage.snapshot>>();
   /** A handler may use each name once, so the steps of earlier rounds are answered from here. */
   readonly #earlier: ReadonlyMap<string, Promise<unknown>>;
-  /** A call with `&` was answered, so a wait with `&` that arrives now may have lost a race already. */
-  #mayHaveWinner = false;
 
   constructor(parts: CommandStepsParts) {
     this.#parts = parts;
@@ -84,7 +82,6 @@ export class CommandSteps {
 
   /** The waits that are still open have lost a race, and must not hold up the work after the script. */
   onScriptEnded(): void {
-    this.#mayHaveWinner = true;
     if (this.#parts.values.size > 0) holdRun(this.#parts.context, Infinity);
   }
 
@@ -106,33 +103,26 @@ export class CommandSteps {
     const begin = (): Promise<unknown> => (scope === undefined ? this.#call(call, link) : scope(() => this.#call(call, link)));
     if (!('name' in call)) return { is: 'value', value: await begin() };
     const name = call.is === 'on-cancel' && call.task === null ? withdrawalOf(call.name) : call.name;
-    if (!this.#parts.background.admits(`${call.is} ${call.name}`)) return { is: 'error', why: 'the script of this step has ended' };
+    const words = `${call.is} ${call.name}`.split(' ', 2).join(' ');
+    if (!this.#parts.background.admits(words)) return { is: 'error', why: 'the script of this step has ended' };
     const outcome = this.#earlier.get(name) ?? begin();
     this.#parts.values.set(name, outcome);
     const isWait = waitVerbs.has(call.is);
-    if (isWait) void this.#onWait(isBackground);
-    const onOutcome = (): void => this.#onOutcome(isBackground);
+    if (isWait) void this.#holdForWait(words);
+    const onOutcome = (): void => holdRun(this.#parts.context, scriptPatienceMs);
     outcome.then(onOutcome, onOutcome);
-    const [end] = await Promise.allSettled([this.#parts.background.track(outcome, { isBackground, isWait })]);
+    const [end] = await Promise.allSettled([this.#parts.background.track(words, outcome, { isBackground, isWait })]);
     const hasDrained = stepNotesOf(this.#parts.context).get(name) === drainedNote;
     return end.status === 'fulfilled'
       ? { is: 'value', value: end.value, hasDrained }
       : { is: 'error', why: messageOf(end.reason), hasDrained };
   }
 
-  /** A wait with `&` keeps the task until the calls that the script has begun beside it have arrived. */
-  async #onWait(isBackground: boolean): Promise<void> {
+  /** Keeps the task until the calls beside this wait have arrived, and longer if the wait may have lost a race. */
+  async #holdForWait(call: string): Promise<void> {
     const { context, background } = this.#parts;
-    this.#mayHaveWinner &&= isBackground;
-    if (!isBackground) return;
     holdRun(context, scriptPatienceMs);
-    await background.untilAllArrived();
-    if (!this.#mayHaveWinner) holdRun(context, 0);
-  }
-
-  #onOutcome(isBackground: boolean): void {
-    this.#mayHaveWinner ||= isBackground;
-    holdRun(this.#parts.context, scriptPatienceMs);
+    if (!(await background.mayHaveLost(call))) holdRun(context, 0);
   }
 
   async #call(call: StepCall, link: StepLink): Promise<unknown> {

@@ -104,7 +104,7 @@ describe('end to end: quorate step', () => {
     expect(await endOf('calls', script)).to.include({ result: 'hello\n1\n' });
   });
 
-  it('ends without the wait that has lost a race', async () => {
+  it('goes on beside the wait that has lost a race', async () => {
     const script = `bash -c 'quorate step sleep long 1h & quorate step sleep short 1ms & wait -n; sleep 0.5; echo won'`;
 
     expect(await endOf('racing', script)).to.include({ result: 'won' });
