@@ -167,6 +167,7 @@ export class Observer {
         for (const one of splitBatch(applied)) for (const each of onCommand) each.onCommand?.(node, one);
       },
       // An earlier build tells no effects.
+      // oxlint-disable-next-line typescript/no-useless-default-assignment
       onGuarded: (entry, result, effects = []) => {
         for (const each of onGuarded) each.onGuarded?.(node, entry, result);
         if (node.isRewritten || !effects.some(({ kind }) => kind === 'task' || kind === 'step')) return;

@@ -108,12 +108,13 @@ export class Handlers {
     return valueOf(operation, input);
   }
 
-  #step(task: string, { step, fence, output, signal }: TaskContext, name: string, ms: number, value: string): Promise<string> {
+  #step(task: string, context: TaskContext, name: string, ms: number, value: string): Promise<string> {
     const { holders, followers, pause, check } = this.#ports;
+    const { step, fence, signal } = context;
     return step(name, async ({ key }) => {
       check(() => holders.onRun(fence, name, key));
       const line = `${name} under ${fence}\n`;
-      output(line);
+      context.output(line);
       followers.onOutput(task, fence, line, !signal.aborted);
       await pause(ms);
       return value;
