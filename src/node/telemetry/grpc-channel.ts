@@ -7,7 +7,7 @@ import { bodyOf, type Channel, type Posting, type Response } from './channel.ts'
 /** A flag for compression, and the message's length. */
 const prefixBytes = 5;
 
-/** CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE and DATA_LOSS, after which OTLP repeats a request. */
+/** CANCELLED, DEADLINE_EXCEEDED, ABORTED, OUT_OF_RANGE, UNAVAILABLE and DATA_LOSS: OTLP repeats the request. */
 const temporaryCodes: readonly string[] = ['1', '4', '10', '11', '14', '15'];
 
 /** Unary calls of one method of gRPC, without compression (grpc/doc/PROTOCOL-HTTP2.md). */

@@ -1,7 +1,7 @@
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { type Attributes, errorStatus, type SpanEncoding, spanKinds, type SpanName, type TraceSpan } from './spans.ts';
 
-// The numbers of the fields, from opentelemetry-proto: trace_service.proto, trace.proto, resource.proto and common.proto.
+// The numbers of the fields, from trace_service.proto of opentelemetry-proto, and the files that it imports.
 const fields = {
   request: { resourceSpans: 1 },
   resourceSpans: { resource: 1, scopeSpans: 2 },
