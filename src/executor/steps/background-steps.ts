@@ -56,8 +56,9 @@ export class BackgroundSteps {
 
   /** Whether the script may have gone on without this call. Resolves once all calls that it has begun have arrived. */
   async mayHaveLost(call: string): Promise<boolean> {
-    while (!this.#ended.aborted && (await this.#running()).some((each) => !this.#arrived.has(each) && !this.#left.has(each)))
-      await pause(realSurroundings, execMs, this.#ended);
+    // The command line doesn't tell the name of a call that begins with a flag.
+    const isDue = (each: string): boolean => !this.#arrived.has(each) && !this.#left.has(each) && !each.includes(' -');
+    while (!this.#ended.aborted && (await this.#running()).some(isDue)) await pause(realSurroundings, execMs, this.#ended);
     await this.#answering;
     return this.#lastLook !== undefined || this.#overtaken.has(call);
   }
@@ -70,17 +71,18 @@ export class BackgroundSteps {
     } finally {
       this.#open.delete(outcome);
       if (this.#lastLook === undefined) {
-        this.#answering = this.#lookAtAnswer(call, isBackground);
+        // Bash lets some commands with `&` keep their stdin, so a wait may always be the winner of a race.
+        this.#answering = this.#lookAtAnswer(call, isBackground || isWait);
         await this.#answering;
       }
     }
   }
 
-  async #lookAtAnswer(call: string, isBackground: boolean): Promise<void> {
+  async #lookAtAnswer(call: string, mayWin: boolean): Promise<void> {
     const running = await this.#running();
     const own = running.indexOf(call);
     for (const [at, each] of running.entries()) {
-      if (isBackground) this.#losers.add(each);
+      if (mayWin) this.#losers.add(each);
       if (at !== own) this.#overtaken.add(each);
     }
   }

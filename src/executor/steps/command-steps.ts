@@ -69,6 +69,7 @@ export class CommandSteps {
   readonly #scopes = new Map<string, ReturnType<typeof AsyncLocalStorage.snapshot>>();
   /** A handler may use each name once, so the steps of earlier rounds are answered from here. */
   readonly #earlier: ReadonlyMap<string, Promise<unknown>>;
+  #outcomes = 0;
 
   constructor(parts: CommandStepsParts) {
     this.#parts = parts;
@@ -109,8 +110,7 @@ export class CommandSteps {
     this.#parts.values.set(name, outcome);
     const isWait = waitVerbs.has(call.is);
     if (isWait) void this.#holdForWait(words);
-    const onOutcome = (): void => holdRun(this.#parts.context, scriptPatienceMs);
-    outcome.then(onOutcome, onOutcome);
+    outcome.then(this.#onOutcome, this.#onOutcome);
     const [end] = await Promise.allSettled([this.#parts.background.track(words, outcome, { isBackground, isWait })]);
     const hasDrained = stepNotesOf(this.#parts.context).get(name) === drainedNote;
     return end.status === 'fulfilled'
@@ -121,9 +121,15 @@ export class CommandSteps {
   /** Keeps the task until the calls beside this wait have arrived, and longer if the wait may have lost a race. */
   async #holdForWait(call: string): Promise<void> {
     const { context, background } = this.#parts;
+    const outcomes = this.#outcomes;
     holdRun(context, scriptPatienceMs);
-    if (!(await background.mayHaveLost(call))) holdRun(context, 0);
+    if (!(await background.mayHaveLost(call)) && this.#outcomes === outcomes) holdRun(context, 0);
   }
+
+  readonly #onOutcome = (): void => {
+    this.#outcomes++;
+    holdRun(this.#parts.context, scriptPatienceMs);
+  };
 
   async #call(call: StepCall, link: StepLink): Promise<unknown> {
     const { context, checkpoint, spend, saveFiles } = this.#parts;
