@@ -11,6 +11,7 @@ from ._shapes import _shaped
 
 _Payload = TypeVar("_Payload")
 _Returned = TypeVar("_Returned")
+_Returned_co = TypeVar("_Returned_co", covariant=True)
 # A payload. The second part, which no value has, makes mypy take the type from the definition beside it. Otherwise it
 # would refuse a dict that is written in place of a TypedDict.
 _Given = Union[_Payload, Callable[[_Payload, NoReturn], NoReturn]]
@@ -24,7 +25,7 @@ class Task(Record, Generic[_Payload]):
     payload: _Payload
 
 
-class TaskDefinition(Generic[_Payload, _Returned]):
+class TaskDefinition(Generic[_Payload, _Returned_co]):
     """A type of tasks, which `define_task` makes."""
 
     def __init__(self, type: str, payload: Any, result: Any, defaults: dict[str, Any]) -> None:

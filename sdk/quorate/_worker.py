@@ -44,7 +44,9 @@ _MAX_CAPABILITIES = 64
 _LEAVE = 4.0
 # Time in which one signal may arrive twice: from the terminal, and passed on by a program that has started this one.
 _ECHO = 0.3
-_H = TypeVar("_H", bound=Union[Handler, Callable[[Record, AsyncContext], Awaitable[Any]]])
+_H = TypeVar(
+    "_H", bound=Union[Callable[[Task[Any], Context], Any], Callable[[Task[Any], AsyncContext], Awaitable[Any]]]
+)
 _MessageHandler = TypeVar("_MessageHandler", bound=Callable[[Message], object])
 _TypedHandler = Union[
     Callable[[Task[_Payload], Context], Union[_Returned, Awaitable[_Returned]]],

@@ -100,8 +100,9 @@ def test_a_wrong_payload_or_result_names_its_field() -> None:
     worker.on(read)(lambda task, ctx: {"service": "cart", "since": 1})  # type: ignore[arg-type]
 
     @worker.on("misspelling")
-    def misspell(task: Record, ctx: Context) -> None:
+    def misspell(task: Task[None], ctx: Context) -> Finding | None:
         ctx.call("logs", read, {"servcie": "cart"})  # type: ignore[arg-type]
+        return ctx.call("a wider type takes the result", read, {"service": "cart"})
 
     try:
         raise AssertionError(client.task(read).run({"servcie": "cart"}))  # type: ignore[typeddict-item, typeddict-unknown-key]

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { type TaskHandler, WorkerUnavailableError } from '../../src/client/worker/handler.ts';
+import { FatalTaskError, type TaskHandler, WorkerUnavailableError } from '../../src/client/worker/handler.ts';
 import { outcomeOfThrown } from '../../src/client/worker/outcome.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
 import { createWorker } from '../../src/client/worker/worker.ts';
@@ -102,6 +102,13 @@ describe('client: the end of a handler', () => {
     await pass(10);
 
     expect(cluster.state.tasks.counts().succeeded).to.equal(3);
+  });
+
+  it('by the error of Promise.any is final if each of its errors is', () => {
+    const outcomeOf = (...errors: Error[]) => outcomeOfThrown(new AggregateError(errors), realSurroundings);
+
+    expect(outcomeOf(new FatalTaskError('a'), new FatalTaskError('b'))).to.include({ isRetryable: false });
+    expect(outcomeOf(new FatalTaskError('a'), new Error('b'))).to.include({ isRetryable: true });
   });
 
   it('by an error keeps its stack and all its causes, but none of their fields', () => {

@@ -11,7 +11,7 @@ import { ApiError } from '../../cli/http.ts';
 import { itemsIn, visible } from '../../cli/output.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import { voteIdSchema } from '../../cli/suggestions.ts';
-import { isOwnCluster } from '../../machine/own-context.ts';
+import { whereToCast } from '../vote/own-ballot.ts';
 import { askerText, castCommand } from '../vote/vote-text.ts';
 
 const itemSchema = closedGateSchema.extend(pickFields(itemOf(waitingAnswer), 'queue', 'batch', 'agent', 'task', 'title', 'prompt').shape);
@@ -28,12 +28,12 @@ const voteSchema = pickFields(voteAnswer, 'id', 'state', 'kind', 'subject', 'lef
 const votesSchema = pageWith(voteSchema);
 type Vote = z.infer<typeof voteSchema>;
 
-function voteText(vote: Vote, { cluster, context }: Session): string {
+function voteText(vote: Vote, session: Session): string {
   const { id, kind, subject, task } = vote;
   return [
     `vote on ${visible(subject)} (${visible(kind)})`,
     ...(task === undefined ? [] : [`asked ${visible(askerText(vote))}`]),
-    `Next: ${castCommand(id, 'CHOICE', { kind, subject })}${isOwnCluster(cluster, context.env) ? '' : ' --data-dir DIR'}`,
+    whereToCast(session, castCommand(id, 'CHOICE', { kind, subject })),
   ].join('\n  ');
 }
 

@@ -38,11 +38,15 @@ export function outcomeOfThrown(thrown: unknown, surroundings: Pick<Surroundings
         rest: { reason: shortenedText(error, maxNoteLength), forMs: restMsOf(thrown.retryAfterMs), scope: thrown.scope },
       };
     const stack = stackWithCauses(thrown, surroundings);
-    return { is: 'failure', error, isRetryable: !(thrown instanceof FatalTaskError), stack: stack === error ? undefined : stack };
+    return { is: 'failure', error, isRetryable: !isFatal(thrown), stack: stack === error ? undefined : stack };
   } catch {
     return { is: 'failure', error, isRetryable: true };
   }
 }
+
+/** `Promise.any` throws the errors of all its calls together. If each is saved, a retry would meet them again. */
+const isFatal = (thrown: unknown): boolean =>
+  thrown instanceof FatalTaskError || (thrown instanceof AggregateError && thrown.errors.length > 0 && thrown.errors.every(isFatal));
 
 /** A time that has passed, or was read from a missing header, is as good as none. */
 const restMsOf = (ms = 0): number | undefined => (ms > 0 ? Math.min(Math.ceil(ms), maxRestMs) : undefined);

@@ -37,7 +37,8 @@ class OverHttp(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         request = messages.ExportTraceServiceRequest.FromString(self.rfile.read(int(self.headers["content-length"])))
         is_right = (self.path, self.headers["content-type"]) == ("/v1/traces", "application/x-protobuf")
-        self.send_response(400 if not is_right else 200 if takes("http/protobuf", self.headers["x-key"], request) else 503)
+        is_taken = is_right and takes("http/protobuf", self.headers["x-key"], request)
+        self.send_response(200 if is_taken else 503)
         self.end_headers()
         self.wfile.write(ANSWER.SerializeToString())
 
