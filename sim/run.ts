@@ -4,7 +4,6 @@ import type { Replica } from '../src/replica/replica.ts';
 import { isJoint, members } from '../src/raft/configuration.ts';
 import { keyedIds, startAdministrator } from './admin/administrator.ts';
 import { Cells } from './cells.ts';
-import { People } from './clients/people.ts';
 import { drill } from './drill/drill.ts';
 import { judge } from './judges/judges.ts';
 import { GuardedWorld } from './guarded/guarded-world.ts';
@@ -293,7 +292,7 @@ function withDisksKept({ seed, scenario, plan: { lines: _lines, ...plan }, earli
 
 function countsOf(world: World, guarded: GuardedWorld | undefined): RunCounts {
   const { counts, workload, observer } = world;
-  const library = world.people instanceof People ? world.people.counts : undefined;
+  const library = world.people !== undefined && 'counts' in world.people ? world.people.counts : undefined;
   const live = world.machines.map(({ replica }) => replica?.counters);
   return {
     events: world.trace.count,

@@ -96,6 +96,7 @@ class AgentRecord(_TypedRecord):
     account: str
     breaker: dict[str, Any]
     cells: list[int]
+    clocks: list[dict[str, Any]]
     drain_ends_at: str
     evidence: dict[str, Any]
     group: str

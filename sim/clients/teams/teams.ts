@@ -60,6 +60,11 @@ export class Teams {
     this.#network.onCrash(node);
   }
 
+  /** How much happened. A job that was judged has surely begun. */
+  get counts(): { readonly submitted: number; readonly begun: number } {
+    return { submitted: this.#jobs.size, begun: this.#jobs.size - this.#unjudged };
+  }
+
   /** Number of jobs that have not been judged. */
   open(): number {
     return this.#unjudged;
