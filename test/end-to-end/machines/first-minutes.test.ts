@@ -13,6 +13,7 @@ import { followsLocksGuide } from '../locks/locks-guide.ts';
 
 const execute = promisify(execFile);
 const root = fileURLToPath(new URL('../../../..', import.meta.url));
+const teamsOutput = /^check succeeded$[^]*^ship succeeded\napprove\n$/m;
 
 describe('end to end: the package, installed in an empty folder', function () {
   this.timeout(300_000);
@@ -108,7 +109,7 @@ describe('end to end: the package, installed in an empty folder', function () {
 
       expect(output.match(/^page-\d count succeeded 1 (ada|bob) /gm)).to.have.length(6);
       expect(output).to.match(/gate after: waits for draft \(pending\)[^]*publish is approved, but is still blocked[^]*stopped 4 nodes/);
-      await quorate('dev', 'up', '--detach');
+      await quorate('dev', 'up', '--detach', '--votes-auto-approve', 'release');
       const { items } = JSON.parse(await quorate('task', 'list', '-o', 'json')) as { items: { state: string }[] };
       expect([...new Set(items.map(({ state }) => state))]).to.have.members(['succeeded', 'cancelled']);
     });
@@ -149,9 +150,7 @@ describe('end to end: the package, installed in an empty folder', function () {
     it('runs the client and the worker of the README', async () => {
       const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? [];
 
-      expect(await evaluate(example.replace("'quorate'", "'quorate-client'"))).to.match(
-        /^check succeeded$[^]*^ship succeeded\napprove\n$/m,
-      );
+      expect(await evaluate(example.replace("'quorate'", "'quorate-client'"))).to.match(teamsOutput);
     });
 
     it('runs the example of its own README', async () => {
@@ -202,14 +201,14 @@ describe('end to end: the package, installed in an empty folder', function () {
     });
 
     for (const [page, output] of [
-      ['README.md', '6\n'],
-      ['docs/guide/workers.md', 'HELLO\n'],
+      ['README.md', teamsOutput],
+      ['docs/guide/workers.md', /^HELLO\n$/],
     ] as const) {
       it(`runs the worker of ${page}`, async () => {
         const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(join(app, 'node_modules/quorate', page), 'utf8')) ?? [];
         await writeFile(join(app, 'worker.js'), example);
 
-        expect(await run(process.execPath, 'worker.js')).to.equal(output);
+        expect(await run(process.execPath, 'worker.js')).to.match(output);
       });
     }
 

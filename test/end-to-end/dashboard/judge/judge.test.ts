@@ -66,7 +66,7 @@ describe('end to end: the dashboard says what the commands say', function () {
     expect(differences.length, `\n${differences.join('\n')}\n`).to.equal(0);
   }
 
-  it(`after the history of seed ${firstSeed}`, () => judge(firstSeed, faults));
+  it(`after the history of seed ${firstSeed} @soak`, () => judge(firstSeed, faults));
 
   for (let seed = firstSeed + 1; seed <= firstSeed + Number(process.env['SEEDS'] ?? 3); seed++)
     it(`after the history of seed ${seed}, with a pause of the page's node @soak`, () => judge(seed, [...faults, pauseOwnNode]));
