@@ -11,7 +11,7 @@ import { ProcessCluster } from '../../support/processes/process-cluster.ts';
 const zips = Array.from({ length: 10_000 }, (_, at) => String(at + 1).padStart(5, '0'));
 const isBad = (zip: string): boolean => zip.endsWith('00');
 
-describe('end to end: a batch of 10,000 on three daemons', () => {
+describe('end to end: a batch of 10,000 on three daemons @soak', () => {
   let cluster: ProcessCluster;
   let client: QuorateClient;
   let worker: Worker;
@@ -71,7 +71,7 @@ describe('end to end: a batch of 10,000 on three daemons', () => {
       .map((line) => line.split(',', 4).join());
   }
 
-  it('gives the same whole table at every node, after leaders and the submitter were killed and a disk was lost @soak', async () => {
+  it('gives the same whole table at every node, after leaders and the submitter were killed and a disk was lost', async () => {
     const file = join(cluster.directory, 'customers.csv');
     writeFileSync(file, ['zip', ...zips].join('\r\n'));
     const submit = [...'task submit look --id spring --queue research --max-attempts 20 --wait --from'.split(' '), file, ...at()];
