@@ -123,7 +123,8 @@ describe('--follow at a node that restarts @slow', () => {
     const answer = (_asked: string, before: number, _url: string, target: string): Answer => {
       const index = [4, 3][before];
       asked.push(target);
-      return index === undefined ? 'interrupt' : [200, { clusterId: 'c', after: { index, chain: '0'.repeat(64) }, entries: [], heads: [] }];
+      const part = { clusterId: 'c', after: { index, chain: '0'.repeat(64) }, entries: [], heads: [], sessions: [], renewals: [] };
+      return index === undefined ? 'interrupt' : [200, part];
     };
 
     await against(answer, 'audit', 'tail', '-f');
