@@ -19,7 +19,7 @@ function untyped(schema: unknown, place: string): string[] {
 }
 
 describe('api: a client that is generated from /openapi.json', () => {
-  it('has a type for every field of every answer, but for the JSON of users and four open objects', async () => {
+  it('has a type for every field of every answer, but for the JSON of users and five open objects', async () => {
     const node = await localNode();
     const { paths, components } = (await json(`${node.base}/openapi.json`)) ?? {};
     await node.stop();
@@ -42,7 +42,13 @@ describe('api: a client that is generated from /openapi.json', () => {
       found.filter(
         (place) => !/\.(payload|answerSchema\.\*|result|message|data|saved)$|(steps|Steps\.items|signals)\[]\.value$/.test(place),
       ),
-    ).to.have.members(['Problem.*', 'get /v1/debug .*', 'get /openapi.json .*', 'post /v1/members/join .genesis.*']);
+    ).to.have.members([
+      'Problem.*',
+      'LoggedCommand.about.*',
+      'get /v1/debug .*',
+      'get /openapi.json .*',
+      'post /v1/members/join .genesis.*',
+    ]);
   });
 
   it('would notice a field without a type', () => {

@@ -148,13 +148,13 @@ describe('end to end: the package, installed in an empty folder', function () {
       });
 
     it('runs the client and the worker of the README', async () => {
-      const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? [];
+      const [, example = ''] = /```js\n([^]*?)^```/m.exec(await readFile(join(root, 'README.md'), 'utf8')) ?? [];
 
       expect(await evaluate(example.replace("'quorate'", "'quorate-client'"))).to.match(teamsOutput);
     });
 
     it('runs the example of its own README', async () => {
-      const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(inProject('node_modules/quorate-client/README.md'), 'utf8')) ?? [];
+      const [, example = ''] = /```js\n([^]*?)^```/m.exec(await readFile(inProject('node_modules/quorate-client/README.md'), 'utf8')) ?? [];
 
       expect(await evaluate(example)).to.equal('HELLO\n');
     });
@@ -205,7 +205,7 @@ describe('end to end: the package, installed in an empty folder', function () {
       ['docs/guide/workers.md', /^HELLO\n$/],
     ] as const) {
       it(`runs the worker of ${page}`, async () => {
-        const [, example = ''] = /```js\n([^`]*)```/.exec(await readFile(join(app, 'node_modules/quorate', page), 'utf8')) ?? [];
+        const [, example = ''] = /```js\n([^]*?)^```/m.exec(await readFile(join(app, 'node_modules/quorate', page), 'utf8')) ?? [];
         await writeFile(join(app, 'worker.js'), example);
 
         expect(await run(process.execPath, 'worker.js')).to.match(output);

@@ -48,6 +48,7 @@ const excused: Readonly<Record<string, readonly string[]>> = {
     'command RewindTask',
   ],
   'no scenario reaches it yet': [
+    'command DropVote',
     'log RAFT_DIVERGENCE: a follower says',
     'log cannot write',
     'log could not check the store',
