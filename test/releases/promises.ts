@@ -66,6 +66,8 @@ const exempt: readonly RegExp[] = [
   /^signature quorate type QuorateClient\.(agents|tasks)\.\w+\(\) ?\.(ok|value)\b/,
   /^signature quorate Worker \([23]\)/,
   /^command quorate batch (results|retry|cancel) 0 arguments$/,
+  // A handler may return a promise or a plain value, so its type is wider.
+  /^signature quorate(\/testing)? type \S*onTask\(2\) \(\): Promise<unknown>$/,
   // Parts of answers that only nodes below the floor of state versions sent:
   /^route \/v1\/autopilot (GET|PUT) 200 \.reason: "upgrade"$/,
   /^route \/v1\/batches\/\{\}\/rows POST 200 \.warning: /,
