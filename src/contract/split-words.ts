@@ -13,9 +13,17 @@ export function leadersText({ leaderBefore, leaderAfter, termBefore, termAfter }
   return termBefore === termAfter ? `${leaderBefore} stayed, term ${termAfter}` : `${leaderBefore} led term ${termBefore}, and ${after}`;
 }
 
-/** Says for whom writes paused, by the states that the node has had during the split. */
-export function pauseScope(happenings: readonly { readonly kind: string; readonly state?: string | undefined }[]): string {
-  const states = new Set(happenings.map(({ state }) => state));
-  if (states.has('minority')) return 'at this node, which reached no majority';
-  return states.has('no_quorum') ? 'while no side had a majority' : 'at this node';
+interface Happening {
+  readonly kind: string;
+  readonly atMs: number;
+  readonly state?: string | undefined;
+}
+
+/** Says for whom writes paused, by the state without a majority that the node has had for the longer time. */
+export function pauseScope(happenings: readonly Happening[]): string {
+  const changes = happenings.filter(({ kind }) => kind === 'state');
+  const timeIn = (wanted: string): number =>
+    changes.reduce((sum, { state, atMs }, at) => (state === wanted ? sum + (changes[at + 1]?.atMs ?? Infinity) - atMs : sum), 0);
+  if (timeIn('no_quorum') > timeIn('minority')) return 'while no side had a majority';
+  return timeIn('minority') > 0 ? 'at this node, which reached no majority' : 'at this node';
 }

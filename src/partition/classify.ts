@@ -77,16 +77,18 @@ type Sides = View['sides'];
 const hasTwoGroups = (sides: Sides): boolean => sides.filter((side) => side.length > 1).length > 1;
 
 /**
- * Corrects a split after its heal. A node knows only its own side, and takes the nodes that vanished together for
- * another one. `told` are the sides that those nodes have really been on.
+ * Corrects a split after its heal. A node knows only its own side, and guesses the others from the times at which
+ * their nodes vanished. `told` are the sides that those nodes have really been on.
  */
 export function withToldSides(kind: SplitClass, guessed: Sides, told: Sides): { readonly class: SplitClass; readonly sides: Sides } {
+  const others = new Set(guessed.slice(1).flat());
   let sides = guessed;
-  for (const side of told) {
-    const isPartOf = (whole: readonly NodeId[]): boolean => side.every((node) => whole.includes(node));
-    sides = sides
-      .flatMap((whole, at) => (at > 0 && isPartOf(whole) ? [side, whole.filter((node) => !side.includes(node))] : [whole]))
-      .filter((part) => part.length > 0);
+  // If two nodes disagree, one has missed the other for a while, so the larger side counts.
+  for (const side of told.toSorted((a, b) => a.length - b.length)) {
+    if (!side.every((node) => others.has(node))) continue;
+    const at = sides.findIndex((whole) => whole.some((node) => side.includes(node)));
+    const rest = sides.map((whole) => whole.filter((node) => !side.includes(node)));
+    sides = rest.toSpliced(at, 0, side).filter((part) => part.length > 0);
   }
   const isClean = kind === 'node-loss' || kind === 'complete';
   return { class: !isClean ? kind : hasTwoGroups(sides) ? 'complete' : 'node-loss', sides };

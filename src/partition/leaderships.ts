@@ -51,6 +51,8 @@ export class Leaderships {
       last.toMs = Math.max(last.fromMs, Math.min(notedMs, heardMs(last.leader)));
     }
     if (present === undefined) return;
+    // A node that has become slow takes a silent leader for audible again.
+    if (present.term === last?.term && heardMs(present.leader) <= (last.toMs ?? nowMs)) return;
     const period = { ...present, fromMs: nowMs, pausedBeforeMs: this.at(nowMs).pausedMs, toMs: undefined };
     if (this.#periods.push(period) > maxPeriods) this.#periods.shift();
   }

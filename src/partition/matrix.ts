@@ -7,6 +7,8 @@ interface Kept {
   advert: Advert;
   heard: ReadonlySet<NodeId>;
   receivedMs: number;
+  /** When the advert before it was received. */
+  previousMs: number;
   /** When each peer last appeared in this node's adverts or vanished from them. */
   readonly changedMs: Map<NodeId, number>;
   regainedMs: number;
@@ -58,6 +60,7 @@ export class Matrix {
         advert,
         heard: new Set(advert.heard),
         receivedMs: nowMs,
+        previousMs: -Infinity,
         changedMs: new Map(),
         regainedMs: -Infinity,
       });
@@ -69,6 +72,7 @@ export class Matrix {
     // Most adverts repeat the last one.
     const isRepeat = isSameList(advert.heard, kept.advert.heard);
     kept.advert = advert;
+    kept.previousMs = kept.receivedMs;
     kept.receivedMs = nowMs;
     if (isRepeat) return true;
     const heard = new Set(advert.heard);
@@ -97,6 +101,14 @@ export class Matrix {
   ageMs(node: NodeId, nowMs: number): number | undefined {
     const kept = this.#adverts.get(node);
     return kept === undefined ? undefined : Math.max(0, nowMs - kept.receivedMs);
+  }
+
+  /**
+   * The last time at which the node's adverts surely got here, on any way; -Infinity if never. The newest one proves
+   * nothing, because another node may have passed it on long after a cut.
+   */
+  reachedMs(node: NodeId): number {
+    return this.#adverts.get(node)?.previousMs ?? -Infinity;
   }
 
   /** When the node last heard a peer again that it had lost; -Infinity if never. */

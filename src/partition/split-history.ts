@@ -9,8 +9,11 @@ import { isSameList, type Advert } from './advert.ts';
 const maxSplits = 100;
 const maxHappenings = 2000;
 
-/** How long the links of a returning node may take. If some are missing for longer, that is a split of its own kind. */
+/** How long the links of a node may take to go or to return. If only some work for longer, that is a split of its own kind. */
 const returnMs = 10_000;
+
+/** Limit of the different views that one record chooses from. */
+const maxViews = 32;
 
 /** Adverts that may be lost with a connection, although their node was paused and sent no others. */
 const maxAdvertsInFlight = 2;
@@ -45,6 +48,15 @@ export interface Split {
   omitted: number;
 }
 
+/** A stable view during a split, and its total time. */
+interface SplitView {
+  readonly kind: SplitClass;
+  readonly sides: Split['sides'];
+  lastedMs: number;
+  /** A node that this view took for silent has turned out to hear this side. */
+  isOneWay: boolean;
+}
+
 /** The splits that a node has seen, the newest last. A loss of links that ends before its class is stable is none. */
 export class SplitHistory {
   readonly #boot: number;
@@ -55,8 +67,9 @@ export class SplitHistory {
   #pausedBeforeMs = Infinity;
   #open: Split | undefined;
   #unreported: Split | undefined;
-  /** A class that counts only once it has lasted for `returnMs`. */
-  #returning: { readonly kind: SplitClass; readonly sides: Split['sides']; readonly sinceMs: number } | undefined;
+  /** The views of the open split, by their classes and sides. */
+  readonly #views = new Map<string, SplitView>();
+  #lastView: { readonly view: SplitView; readonly atMs: number } | undefined;
 
   constructor(boot: number) {
     this.#boot = boot;
@@ -98,7 +111,8 @@ export class SplitHistory {
       omitted: 0,
     };
     this.#unreported = this.#open;
-    this.#returning = undefined;
+    this.#views.clear();
+    this.#lastView = undefined;
     this.#pausedBeforeMs = Infinity;
   }
 
@@ -118,26 +132,32 @@ export class SplitHistory {
   }
 
   /**
-   * The class is stable. A second split before the first has healed belongs to the same record, which keeps the worse
-   * class.
+   * The node has this stable view now. A second split before the first has healed belongs to the same record, which
+   * keeps the main one of its views.
    */
   classified(kind: SplitClass, sides: Split['sides'], nowMs: number): void {
     const split = this.#open;
     if (split === undefined) return;
-    this.#returning = undefined;
     if (split.detectedMs === undefined) {
       split.detectedMs = nowMs - split.startMs;
       this.#count++;
       if (this.#splits.push(split) > maxSplits) this.#droppedUntilMs = this.#splits.shift()?.endMs ?? nowMs;
     }
-    if (rank[kind] < rank[split.class]) return;
-    // The links of a returning node come back one by one. Meanwhile its side has joined another, but not fully.
-    if ((kind === 'partial' || kind === 'simplex') && sides.length < split.sides.length) {
-      this.#returning = { kind, sides, sinceMs: nowMs };
-      return;
-    }
-    split.class = kind;
-    split.sides = sides;
+    const key = `${kind} ${sides.join(' ')}`;
+    const view = this.#views.get(key) ?? { kind, sides, lastedMs: 0, isOneWay: false };
+    if (view === this.#lastView?.view) view.lastedMs += Math.max(0, nowMs - this.#lastView.atMs);
+    this.#lastView = { view, atMs: nowMs };
+    this.#views.set(key, view);
+    const main = mainOf([...this.#views.values()]);
+    const spare = this.#views.size > maxViews ? this.#views.entries().find(([, each]) => each !== main) : undefined;
+    if (spare !== undefined) this.#views.delete(spare[0]);
+    split.class = main.isOneWay ? 'simplex' : main.kind;
+    split.sides = main.sides;
+  }
+
+  /** The node has no stable view of a split now, so the time counts for none. */
+  unclassified(): void {
+    this.#lastView = undefined;
   }
 
   /**
@@ -147,16 +167,9 @@ export class SplitHistory {
   onReturn(advert: Advert, before: Advert): void {
     const split = this.#open;
     const hasListened = advert.boot === before.boot && advert.seq - before.seq > maxAdvertsInFlight && !advert.healing;
-    if (hasListened && (split?.class === 'node-loss' || split?.class === 'complete')) split.class = 'simplex';
-  }
-
-  /** The node reports this class now. Another class in between ends the count towards `returnMs`. */
-  persists(kind: SplitClass, nowMs: number): void {
-    if (this.#returning?.kind !== kind) this.#returning = undefined;
-    const [split, returning] = [this.open, this.#returning];
-    if (split === undefined || returning === undefined || nowMs - returning.sinceMs < returnMs) return;
-    split.class = kind;
-    split.sides = returning.sides;
+    if (!hasListened || (split?.class !== 'node-loss' && split?.class !== 'complete')) return;
+    mainOf([...this.#views.values()]).isOneWay = true;
+    split.class = 'simplex';
   }
 
   note(happening: Happening, atMs: number): void {
@@ -212,3 +225,18 @@ function withLeaderBefore(report: HealReport, before: LeaderAndTerm | undefined)
 }
 
 const rank: Readonly<Record<SplitClass, number>> = { none: 0, 'node-loss': 1, partial: 2, simplex: 3, complete: 4, flapping: 5 };
+
+/**
+ * The view that stands for a split: of the worst class, the one that has lasted longest. Nodes miss a lost peer one
+ * after the other, and its links come back one by one. That looks like a partial or one-way split with fewer sides,
+ * which counts only once it has lasted for `returnMs`.
+ */
+function mainOf(views: readonly SplitView[]): SplitView {
+  const mostSides = Math.max(...views.map(({ sides }) => sides.length));
+  const weightOf = ({ kind, sides, lastedMs }: SplitView): number =>
+    (kind === 'partial' || kind === 'simplex') && sides.length < mostSides && lastedMs < returnMs ? 0 : rank[kind];
+  const timeOf = ({ lastedMs }: SplitView): number => Math.min(lastedMs, returnMs);
+  return views.reduce((main, view) =>
+    (weightOf(view) - weightOf(main) || timeOf(view) - timeOf(main) || view.sides.length - main.sides.length) >= 0 ? view : main,
+  );
+}

@@ -176,6 +176,11 @@ describe('partition: the sides after a heal', () => {
     expect(corrected('simplex', '123/45', '4')).to.equal('simplex 123/4/5');
   });
 
+  it('joins the nodes that vanished at different times, if one of them says that they were together', () => {
+    expect(corrected('node-loss', '12/3/4', '34/34')).to.equal('complete 12/34');
+    expect(corrected('node-loss', '12/3/4', '34/4')).to.equal('complete 12/34');
+  });
+
   it("keeps this node's own side, and ignores a side that is empty or fits none", () => {
     expect(corrected('complete', '123/45', '12//34')).to.equal('complete 123/45');
   });

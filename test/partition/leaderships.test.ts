@@ -30,6 +30,10 @@ describe('partition: past leaderships', () => {
     expect(pausedIn(leaderships, 1000, 9000)).to.equal(3950);
   });
 
+  it('count on if the node believes in its leader again without having heard it', () => {
+    expect(pausedIn(after([1000, first], [1400, first], [1500, undefined], [2000, first]), 1000, 2900)).to.equal(1850);
+  });
+
   it('count a pause of the node itself, although its leader has stayed', () => {
     expect(pausedIn(after([2000, second], [2100, second], [9100, second]), 2000, 9500)).to.equal(7000);
   });

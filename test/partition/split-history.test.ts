@@ -53,9 +53,9 @@ describe('partition: the record of splits', () => {
     history.classified('node-loss', [[n1, n2], [n3]], 400);
     history.classified('partial', [[n1, n2, n3]], 9000);
 
-    history.persists('partial', 18_999);
+    history.classified('partial', [[n1, n2, n3]], 18_999);
     expect(history.open?.class).to.equal('node-loss');
-    history.persists('partial', 19_000);
+    history.classified('partial', [[n1, n2, n3]], 19_000);
 
     expect(history.open).to.deep.include({ class: 'partial', sides: [[n1, n2, n3]] });
   });
@@ -66,9 +66,9 @@ describe('partition: the record of splits', () => {
     history.classified('node-loss', [[n1, n2], [n3]], 400);
     history.classified('partial', [[n1, n2, n3]], 9000);
 
-    history.persists('none', 30_000);
+    history.unclassified();
     history.classified('node-loss', [[n1, n2], [n3]], 31_000);
-    history.persists('node-loss', 60_000);
+    history.classified('node-loss', [[n1, n2], [n3]], 60_000);
 
     expect(history.open).to.deep.include({ class: 'node-loss', sides: [[n1, n2], [n3]] });
   });
@@ -79,10 +79,33 @@ describe('partition: the record of splits', () => {
     history.classified('node-loss', [[n1, n2], [n3]], 400);
     history.classified('partial', [[n1, n2, n3]], 9000);
 
-    history.persists('none', 10_000);
-    history.persists('partial', 30_000);
+    history.unclassified();
+    history.classified('partial', [[n1, n2, n3]], 30_000);
 
     expect(history.open).to.deep.include({ class: 'node-loss', sides: [[n1, n2], [n3]] });
+  });
+
+  it('takes the class and the sides of a lost node whose links were missed one by one', () => {
+    const history = new SplitHistory(1);
+    history.begin(0);
+
+    history.classified('partial', [[n1, n2, n3]], 400);
+    history.classified('partial', [[n1, n2, n3]], 2000);
+    history.classified('node-loss', [[n1, n2], [n3]], 2400);
+
+    expect(history.open).to.deep.include({ class: 'node-loss', sides: [[n1, n2], [n3]] });
+  });
+
+  it('keeps the sides that have lasted longest, until more sides have lasted for 10 s', () => {
+    const history = new SplitHistory(1);
+    history.begin(0);
+    for (const atMs of [400, 60_000]) history.classified('node-loss', [[n1, n2], [n3]], atMs);
+
+    for (const atMs of [61_000, 70_999]) history.classified('node-loss', [[n1], [n2], [n3]], atMs);
+    expect(history.open?.sides).to.have.length(2);
+    history.classified('node-loss', [[n1], [n2], [n3]], 71_000);
+
+    expect(history.open?.sides).to.have.length(3);
   });
 
   it('keeps no record of a refuted suspicion', () => {
@@ -210,7 +233,7 @@ describe('partition: a record and its report', () => {
     expect(history.open?.id).to.equal('1-1');
   });
 
-  it('takes a worse class, and the newer sides of the same one', () => {
+  it('takes a worse class', () => {
     const history = new SplitHistory(1);
     history.begin(0);
     const sides = [[n1, n2], [n3]];
@@ -222,9 +245,6 @@ describe('partition: a record and its report', () => {
       expect(history.open?.class).to.equal(kind);
       milder = kind;
     }
-    history.classified('flapping', [[n1, n2, n3]], 20);
-
-    expect(history.open?.sides).to.deep.equal([[n1, n2, n3]]);
   });
 
   it('calls a split one-way if the lost node has sent adverts meanwhile, and has nothing to heal', () => {
@@ -245,21 +265,23 @@ describe('partition: a record and its report', () => {
     expect(classAfter(13, { healing: true }), 'it has lost links too').to.equal('node-loss');
   });
 
-  it('forgets a returning node with each new class, and with each new split', () => {
+  it('forgets the views of a split with the next one', () => {
     const history = withLostNode();
-    history.classified('partial', [[n1, n2, n3]], 1000);
-    history.classified('complete', [[n1], [n2, n3]], 2000);
-    history.persists('partial', 20_000);
-    expect(history.open?.class).to.equal('complete');
-    const next = withLostNode();
-    next.classified('partial', [[n1, n2, n3]], 1000);
+    history.end(2000);
 
-    next.end(2000);
-    next.persists('partial', 20_000);
-    next.begin(30_000);
-    next.persists('partial', 30_000);
+    history.begin(30_000);
+    history.classified('partial', [[n1, n2, n3]], 30_400);
 
-    expect([next.splits[0]?.class, next.open?.class]).to.deep.equal(['node-loss', 'none']);
+    expect(history.splits.map((split) => split.class)).to.deep.equal(['node-loss', 'partial']);
+  });
+
+  it('keeps its main view among many others', () => {
+    const history = withLostNode();
+    history.classified('node-loss', [[n1, n2], [n3]], 5000);
+
+    for (const node of nodes(50)) history.classified('node-loss', [[n1], [node]], 6000);
+
+    expect(history.open?.sides).to.deep.equal([[n1, n2], [n3]]);
   });
 
   it('notes each link that an advert has lost or regained', () => {

@@ -39,6 +39,19 @@ describe('node: a Byzantine vote from proposal to certificate', () => {
       expect(highestView).to.equal(0);
     });
 
+  it('tells a member that was cut off that its ballot came too late, and no member that took part', () => {
+    const network = new VoteNetwork(4);
+    const id = network.begin(0);
+    network.cutOff(3);
+    network.cast(3, id, 'reject');
+    network.castAll([0, 1, 2], id, 'approve');
+
+    network.heal();
+    network.pass(3000);
+
+    expect(everyone.map((member) => network.view(member, id)?.lateBallot)).to.deep.equal([undefined, undefined, undefined, 'reject']);
+  });
+
   it('agrees that no option won when the ballots are divided', () => {
     const network = new VoteNetwork(4);
     const id = network.begin(0);

@@ -416,11 +416,13 @@ export class Partition {
       this.#detector.health.onStarted();
     }
     const { clock, logger } = this.#ports;
-    this.history.persists(this.#watch.standing.class, clock.unixMs());
-    if (!this.#watch.observe(view, nowMs)) return;
-    const { standing } = this.#watch;
-    if (standing.state !== 'healthy' && standing.state !== 'healing' && this.history.open === undefined) this.#openRecord(nowMs);
-    if (isStableSplit(standing.state)) this.history.classified(standing.class, view.sides, clock.unixMs());
+    const hasChanged = this.#watch.observe(view, nowMs);
+    const { standing, isChanging } = this.#watch;
+    const isSplit = standing.state !== 'healthy' && standing.state !== 'healing';
+    if (hasChanged && isSplit && this.history.open === undefined) this.#openRecord(nowMs);
+    if (isStableSplit(standing.state) && !isChanging) this.history.classified(standing.class, view.sides, clock.unixMs());
+    else this.history.unclassified();
+    if (!hasChanged) return;
     this.history.note({ kind: 'state', ...standing }, clock.unixMs());
     logger.info({ ...standing, sides: view.sides }, 'partition');
     this.#ports.onStanding?.(standing, view.sides, undefined);
@@ -441,12 +443,12 @@ export class Partition {
     return this.#view !== undefined && relayFor(self, leader, this.#view.graph, this.#matrix) !== undefined;
   }
 
-  /** When this node last heard both the leader and a majority. */
+  /** When this node last heard both the leader and a majority, directly or through others. */
   #lastHeardMs(leader: NodeId, nowMs: number): number {
-    const { state, degraded } = this.standing;
-    // There a node takes writes without hearing a majority itself.
-    if (this.#isLarge || (degraded && isStableSplit(state))) return nowMs;
-    const heardMs = (node: NodeId): number => (node === this.#options.self ? nowMs : (this.#met.get(node) ?? nowMs));
+    // There most peers are seldom heard.
+    if (this.#isLarge) return nowMs;
+    const heardMs = (node: NodeId): number =>
+      node === this.#options.self ? nowMs : Math.max(this.#met.get(node) ?? nowMs, this.#matrix.reachedMs(node));
     const times = this.#ports.view().voters.map(heardMs);
     return Math.min(heardMs(leader), times.toSorted((a, b) => b - a)[majority(times.length) - 1] ?? nowMs);
   }

@@ -53,6 +53,8 @@ export class PartitionNetwork {
   readonly membersBy = new Map<NodeId, readonly NodeId[]>();
   hears: Hears = () => true;
   isGossipLost = false;
+  /** Followers believe in a leader that they don't hear, as they do until Raft's election timeout. */
+  isLeaderRemembered = false;
   /** Commit indices that liars claim. Their agents hold a task. */
   readonly claims = new Map<NodeId, number>();
   delayMs = 2;
@@ -107,7 +109,7 @@ export class PartitionNetwork {
           members: () => this.#view(id).members,
           leadership: () => {
             const { leader, term } = this.#view(id);
-            return leader && { leader, term };
+            return leader === undefined || this.unheard.has(id) ? undefined : { leader, term };
           },
           view: () => this.#view(id),
           clock: { monotonicMs: () => this.#now.ms, unixMs: () => this.#now.unixMs },
@@ -211,7 +213,7 @@ export class PartitionNetwork {
 
   #view(id: NodeId) {
     const { terms, committed } = this.log(id);
-    const led = this.#leader !== undefined && this.#linked(id, this.#leader);
+    const led = this.#leader !== undefined && (this.isLeaderRemembered || this.#linked(id, this.#leader));
     return {
       members: this.membersBy.get(id) ?? this.ids,
       voters: this.ids,

@@ -8,6 +8,7 @@ import { maxIncarnation, type MemberUpdate } from '../../../src/detector/message
 import { encodePartitionFrame, type Relayed } from '../../../src/wire/partition.ts';
 import { emptyPart } from '../../../src/partition/heal/heal-report.ts';
 import type { Summary } from '../../../src/partition/heal/summary.ts';
+import type { Split } from '../../../src/partition/split-history.ts';
 import { placesOf } from '../../../src/wire/adverts.ts';
 import { PartitionNetwork } from './network.ts';
 
@@ -426,6 +427,43 @@ describe('node: partitions', () => {
     network.hears = groups('1,2/3,4');
     network.run(1500);
     expect(network.states()).to.equal('no_quorum no_quorum no_quorum no_quorum');
+  });
+
+  describe('the records on a busy machine', () => {
+    const splitMs = 12_000;
+
+    /** The slow nodes have late timers, so they wait up to nine times as long before they accuse a peer. */
+    function recordsAfter(sides: string, slow: readonly number[]): readonly (Split | undefined)[] {
+      const network = whole(4);
+      const runSlowly = (forMs: number): void => {
+        for (let leftMs = forMs; leftMs > 0; leftMs -= 20) {
+          for (const [at, id] of network.ids.entries()) if (slow.includes(at + 1)) network.of(id).onLoopDelay(100);
+          network.run(20);
+        }
+      };
+      network.keepLeader(network.ids[0]);
+      network.isLeaderRemembered = true;
+      runSlowly(500);
+      network.hears = groups(sides);
+      runSlowly(splitMs);
+      network.hears = everyone;
+      network.run(3000);
+      return network.ids.map((id) => network.of(id).history.splits.at(-1));
+    }
+
+    for (const slow of [
+      [2, 3],
+      [2, 3, 4],
+    ]) {
+      it(`have the whole pause of an even split, with the slow nodes ${slow.join()} @slow`, () => {
+        for (const record of recordsAfter('1,2/3,4', slow)) expect(record?.writesPausedMs).to.be.within(splitMs, splitMs + 400);
+      });
+
+      it(`have the class and the sides of a lost node, with the slow nodes ${slow.join()} @slow`, () => {
+        for (const record of recordsAfter('1,2,3/4', slow))
+          expect(record?.report).to.deep.include({ class: 'node-loss', sides: [['n1', 'n2', 'n3'], ['n4']] });
+      });
+    }
   });
 
   it('drops and counts messages that it does not understand', () => {

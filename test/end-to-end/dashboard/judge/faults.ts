@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Draws } from './draws.ts';
-import type { Reach, Split, Vote } from './answers.ts';
+import type { Reach, Split } from './answers.ts';
 import { until } from '../../../support/polling.ts';
 import type { Cable } from '../../../support/processes/cable.ts';
 import type { Reader } from './reader.ts';
@@ -24,8 +24,18 @@ const sidesText = (sides: readonly (readonly string[])[]): string =>
     .toSorted()
     .join(' | ');
 
-const stateIs = ({ cluster, own }: Scene, state: Reach['state']): Promise<true> =>
-  until(`the state ${state}`, async () => (await cluster.ask<Reach>(own, 'GET', 'partition'))?.state === state || undefined);
+/** Waits until the page's node has this state, and returns a time at which its record of the fault was open. */
+async function stateIs({ cluster, own }: Scene, state: Reach['state']): Promise<number> {
+  await until(`the state ${state}`, async () => (await cluster.ask<Reach>(own, 'GET', 'partition'))?.state === state || undefined);
+  return Date.now();
+}
+
+/** What the test did: the leadership before, the nodes that it has parted from the others, and a time during the fault. */
+interface Deed {
+  readonly before: { readonly leader: string; readonly term: number };
+  readonly side: readonly string[];
+  readonly duringMs: number;
+}
 
 /** Returns the leadership of a calm cluster, in which the page's node follows. */
 function otherLeader({ cluster, own }: Scene): ReturnType<SecureCluster['leadership']> {
@@ -37,13 +47,13 @@ function otherLeader({ cluster, own }: Scene): ReturnType<SecureCluster['leaders
 }
 
 /** Waits for the heal, and compares its report with the fault, in the command and on the page. */
-async function judgeReport(scene: Scene, fault: string, before: { leader: string; term: number }, side: readonly string[]): Promise<Split> {
+async function judgeReport(scene: Scene, fault: string, { before, side, duringMs }: Deed): Promise<Split> {
   const { cluster, own, reader } = scene;
-  const healedMs = Date.now();
   const after = await cluster.leadership();
   const split = await until('the report', async () => {
     const { items } = JSON.parse(await cluster.command(own, 'partition', 'history', '--output=json')) as { items: Split[] };
-    const last = items.findLast(({ startMs }) => startMs < healedMs);
+    // A busy machine may cause a split of its own afterwards.
+    const last = items.findLast(({ startMs }) => startMs <= duringMs);
     return last?.report ? last : undefined;
   });
   const { leaderBefore, termBefore, leaderAfter, termAfter } = split.report ?? {};
@@ -65,12 +75,12 @@ async function killLeader(scene: Scene): Promise<void> {
   await reader.go('/cluster');
 
   await cluster.kill(before.leader);
-  await stateIs(scene, 'majority');
+  const duringMs = await stateIs(scene, 'majority');
   await reader.says('Cluster without its leader', new RegExp(`${before.leader} ((?!node-).)*not heard unknown unknown`));
   await sleep(random.below(1000));
   cluster.start(before.leader);
 
-  await judgeReport(scene, 'a killed leader', before, [before.leader]);
+  await judgeReport(scene, 'a killed leader', { before, side: [before.leader], duringMs });
 }
 
 async function splitEvenly(scene: Scene): Promise<void> {
@@ -82,7 +92,7 @@ async function splitEvenly(scene: Scene): Promise<void> {
   const earliestMs = performance.now();
   const heal = await cluster.split(side);
   const cutMs = performance.now();
-  await stateIs(scene, 'no_quorum');
+  const duringMs = await stateIs(scene, 'no_quorum');
   await reader.says('Now in an even split', 'No side of the split has a majority.');
   const advice = await cluster.command(own, 'kv', 'put', 'refused', 'write', '--timeout=1s').catch(String);
   reader.note('The advice for a refused write names the split', advice.includes('the network is split'), advice);
@@ -93,7 +103,7 @@ async function splitEvenly(scene: Scene): Promise<void> {
   // A node counts from the last frame, which is at most a heartbeat before the cut.
   const mostMs = performance.now() - earliestMs + 100;
 
-  const { writesPausedMs = 0 } = await judgeReport(scene, 'an even split', before, side);
+  const { writesPausedMs = 0 } = await judgeReport(scene, 'an even split', { before, side, duringMs });
   const isBetween = leastMs - 100 <= writesPausedMs && writesPausedMs <= mostMs + 100;
   reader.note(`Writes paused for ${Math.round(leastMs)} to ${Math.round(mostMs)} ms`, isBetween, writesPausedMs);
   await reader.says('Splits has the pause', /Writes paused [\d.]+ s while no side had a majority/);
@@ -108,17 +118,17 @@ async function castLate(scene: Scene): Promise<void> {
   await reader.go(`/decisions/${vote}`);
 
   const heal = await cluster.split([own]);
-  await stateIs(scene, 'minority');
+  const duringMs = await stateIs(scene, 'minority');
   await cluster.cast(own, vote, choice);
   await reader.says('A vote at a node that is cut off', 'counts only if it reaches the others');
   for (const node of othersThan(own)) await cluster.cast(node, vote, 'approve');
-  for (const node of othersThan(own)) await cluster.send(node, 'GET', `votes/${vote}?wait=5s`);
+  for (const node of othersThan(own)) await cluster.outcomeOf(node, vote);
   heal();
 
   await reader.says('A late ballot', 'decided: approve', `${own} ${choice}, which came too late`);
   const text = await cluster.command(own, 'vote', 'get', vote);
   reader.note('`vote get` names the late ballot', text.includes('came too late'), text);
-  await judgeReport(scene, 'a follower that was cut off', before, [own]);
+  await judgeReport(scene, 'a follower that was cut off', { before, side: [own], duringMs });
 }
 
 async function restartOwnNode({ cluster, own, reader }: Scene): Promise<void> {
@@ -144,7 +154,7 @@ export async function pauseOwnNode({ cluster, own, reader, work }: Scene): Promi
   cluster.signal(own, 'SIGCONT');
   await cluster.leadership();
   for (const node of othersThan(own)) await cluster.cast(node, vote, 'reject');
-  const { outcome } = await cluster.send<Vote>(own, 'GET', `votes/${vote}?wait=5s`);
+  const outcome = await cluster.outcomeOf(own, vote);
 
   await reader.says('A vote after a pause of the node', `decided: ${outcome}`);
 }

@@ -4,7 +4,7 @@ import type { Tab } from '../../../support/dashboard/dashboard-tab.ts';
 
 /** A page follows within this time, even after a change that has no event. */
 const followMs = 25_000;
-/** The same once the test has failed anyway, so that it lists all differences in time. */
+/** The same once the test has failed anyway, so that it ends in time. A busy machine may need longer. */
 const hurriedMs = 3000;
 
 /** The words that the row of each thing must have, by the thing's name. */
@@ -78,9 +78,10 @@ export class Reader {
   }
 
   async #equals(what: string, wanted: unknown, read: () => Promise<unknown>): Promise<void> {
-    const endMs = performance.now() + (this.differences.length === 0 ? followMs : hurriedMs);
+    const limitMs = this.differences.length === 0 ? followMs : hurriedMs;
+    const endMs = performance.now() + limitMs;
     let found = await read();
     while (!isDeepStrictEqual(found, wanted) && performance.now() < endMs) found = await sleep(150).then(read);
-    this.note(`${what}: expected ${JSON.stringify(wanted)}`, isDeepStrictEqual(found, wanted), found);
+    this.note(`${what}: expected ${JSON.stringify(wanted)} within ${limitMs} ms`, isDeepStrictEqual(found, wanted), found);
   }
 }

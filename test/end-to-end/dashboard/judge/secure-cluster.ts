@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { secureFetch } from '../../../../src/client/link/secure-fetch.ts';
-import type { Status } from './answers.ts';
+import type { Status, Vote } from './answers.ts';
 import { until } from '../../../support/polling.ts';
 import { logTo, makeDirectory, removeDirectory } from '../../../support/processes/daemon-logs.ts';
 import { freePorts } from '../../../support/processes/ports.ts';
@@ -105,6 +105,11 @@ export class SecureCluster {
     await this.send(node, 'GET', `votes/${vote}`);
     const headers = { authorization: `Bearer ${readFileSync(this.#path(node, 'operator.token'), 'utf8').trim()}` };
     await until(`the ballot of ${node}`, () => this.ask(node, 'POST', `votes/${vote}/ballots`, { choice }, headers));
+  }
+
+  /** Waits until this node knows the vote's outcome. */
+  outcomeOf(node: string, vote: string): Promise<string> {
+    return until(`the outcome at ${node}`, async () => (await this.ask<Vote>(node, 'GET', `votes/${vote}?wait=5s`))?.outcome);
   }
 
   /** Waits until these nodes follow one of them in one term, and returns both. All nodes must also see no split. */

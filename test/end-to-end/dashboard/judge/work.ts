@@ -47,7 +47,7 @@ export class Work {
     const vote = await this.openVote();
     const choice = this.#random.pick(['approve', 'reject']);
     for (const node of this.#random.shuffled(nodeNames).slice(1)) await this.#cluster.cast(node, vote, choice);
-    await this.#send('GET', `votes/${vote}?wait=5s`);
+    await this.#cluster.outcomeOf(this.#node, vote);
   }
 
   async #spendBudget(): Promise<void> {
