@@ -1,7 +1,7 @@
 import type { endAnswer, taskHistoryAnswer } from '../contract/history.ts';
 import type { ViewOf } from '../contract/view.ts';
 import { repositoryAmong } from '../core/source.ts';
-import type { Gap } from '../history/queries.ts';
+import type { Gap, Sequel } from '../history/queries.ts';
 import { type HistoryRecord, type PastAttempt, type RecordOf, shortError } from '../tasks/history-records.ts';
 import type { Logbook } from '../tasks/logbook.ts';
 import { rowOf } from '../tasks/rows.ts';
@@ -19,20 +19,25 @@ export const gapsView = (gaps: readonly Gap[]): readonly { readonly from: string
 
 type End = ViewOf<typeof endAnswer>;
 
-const endMarks = ({ task, ts }: RecordOf<'end'>, isRetried: boolean): Pick<End, 'endedAt' | 'reason' | 'retried' | 'archived'> => ({
+const endMarks = ({ task, ts }: RecordOf<'end'>, sequel: Sequel | undefined): Pick<End, 'endedAt' | 'reason' | Sequel | 'archived'> => ({
   endedAt: dateOf(task.endedTs ?? ts),
   reason: task.history.at(-1)?.reason,
-  retried: isRetried || undefined,
+  retried: sequel === 'retried' || undefined,
+  dismissed: sequel === 'dismissed' || undefined,
   archived: true,
 });
 
 /** A task as it was at its end. */
-export const wholeEndView = (node: Viewer, end: RecordOf<'end'>, isRetried: boolean): ViewOf<typeof taskHistoryAnswer>['ends'][number] =>
-  Object.assign(taskView(node, end.task), endMarks(end, isRetried), end.task.extras?.logbook && logbookView(end.task.extras.logbook));
+export const wholeEndView = (
+  node: Viewer,
+  end: RecordOf<'end'>,
+  sequel: Sequel | undefined,
+): ViewOf<typeof taskHistoryAnswer>['ends'][number] =>
+  Object.assign(taskView(node, end.task), endMarks(end, sequel), end.task.extras?.logbook && logbookView(end.task.extras.logbook));
 
 /** Without `full`, only the small fields of the task. */
-export const endView = (node: Viewer, end: RecordOf<'end'>, isRetried: boolean, full: boolean): End =>
-  full ? wholeEndView(node, end, isRetried) : Object.assign(summaryView(end.task), endMarks(end, isRetried));
+export const endView = (node: Viewer, end: RecordOf<'end'>, sequel: Sequel | undefined, full: boolean): End =>
+  full ? wholeEndView(node, end, sequel) : Object.assign(summaryView(end.task), endMarks(end, sequel));
 
 /** With the outcomes of the children, so that a test can go on from here. */
 function logbookView(logbook: Logbook): Pick<End, 'steps' | 'saved' | 'signals' | 'children'> {

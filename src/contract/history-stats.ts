@@ -19,7 +19,8 @@ export const statsQuery = readQuery.extend({
     .max(Number.MAX_SAFE_INTEGER)
     .optional()
     .describe('makes `buckets` of this length, from `since` on'),
-  count: z.enum(['ends', 'tasks']).default('ends').describe('with tasks, an end that was followed by a retry adds only its usage'),
+  count: z.enum(['ends', 'tasks']).default('ends').describe('with tasks, an end that was retried or dismissed adds only its usage'),
+  maxCauses: z.coerce.number().int().min(1).max(10_000).optional().describe('limit of `causes`; 100 by default'),
   cursor: historyCursor.optional(),
 });
 
@@ -47,7 +48,7 @@ export const statsAnswer = z.object({
         lastAt: date,
       }),
     )
-    .describe('of dead and expired tasks: the 100 most frequent, in that order'),
+    .describe('of dead and expired tasks: the most frequent ones, in that order'),
   cursor: text.optional().describe('there are older ends: repeat the request with it, and add the answers'),
   gaps: gapsAnswer,
   missingCells,

@@ -93,7 +93,7 @@ export const endLogbook = {
 const endMarks = {
   ...endLogbook,
   endedAt: date,
-  retried: z.literal(true).optional().describe('after this end, the task was revived, replaced by a copy, or dismissed'),
+  retried: z.literal(true).optional().describe('after this end, the task was revived, or replaced by a copy'),
 };
 
 /** The fields that only a whole task has. */

@@ -2,8 +2,6 @@ import { failure, QuorateError } from '../core/errors.ts';
 import { byText } from '../core/text-order.ts';
 import type { EndTally, HistoryStats } from './history-stats.ts';
 
-const maxCauses = 100;
-
 export const noEnds: Readonly<EndTally> = {
   succeeded: 0,
   dead: 0,
@@ -42,7 +40,7 @@ function joined<T>(items: readonly T[], keyOf: (item: T) => string, join: (a: T,
 }
 
 /** Adds up the answers for several pages, or of several cells. The sum has no cursor. */
-export function sumOfStats(parts: readonly HistoryStats[]): HistoryStats {
+export function sumOfStats(parts: readonly HistoryStats[], maxCauses = 100): HistoryStats {
   const groups = parts.flatMap((part) => part.groups);
   const buckets = parts.flatMap((part) => part.buckets);
   const gaps = new Map(parts.flatMap((part) => part.gaps ?? []).map((gap) => [gap.from + gap.to, gap]));

@@ -44,8 +44,15 @@ export interface Lookup extends Reach {
 
 /** Takes one record after the other. With `stop`, this one was the last. */
 export type RecordVisitor = (record: HistoryRecord) => 'next' | 'stop';
-/** The same for ends. `isRetried`: the task was revived after this one. */
-export type EndVisitor = (end: RecordOf<'end'>, isRetried: boolean) => 'next' | 'stop';
+/** The same for ends. `sequel`: what became of a failure afterwards. */
+export type EndVisitor = (end: RecordOf<'end'>, sequel: Sequel | undefined) => 'next' | 'stop';
+
+/** A failed task was revived or replaced by a copy, or else a person has dismissed it. */
+export type Sequel = 'retried' | 'dismissed';
+
+/** A dismissed task may still be retried, and that counts, whichever record is read first. */
+export const sequelOf = ({ settled }: RecordOf<'retried'>, known: Sequel | undefined): Sequel =>
+  settled !== undefined && settled.copy === undefined && known !== 'retried' ? 'dismissed' : 'retried';
 
 export interface ReadOutcome {
   /** For the next read; undefined if nothing is left. */

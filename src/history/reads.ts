@@ -14,6 +14,8 @@ import {
   type Reach,
   type ReadOutcome,
   type RecordVisitor,
+  type Sequel,
+  sequelOf,
   testOf,
 } from './queries.ts';
 import { byPosition } from './stretches.ts';
@@ -108,8 +110,9 @@ export function* scanEnds(context: HistoryContext, scan: EndScan, visit: EndVisi
     const records = yield* view.recordsOf(source, scan.full, { sorts });
     for (const end of records) {
       if (end.kind !== 'end' || !meets(end.task)) continue;
-      const isRetried = end.task.state !== 'succeeded' && (yield* retries.follow(end));
-      if ((scan.retried ?? isRetried) === isRetried && visit(end, isRetried) === 'stop') return view.endAt(end.position);
+      const sequel = end.task.state === 'succeeded' ? undefined : yield* retries.follow(end);
+      const isRetried = sequel === 'retried';
+      if ((scan.retried ?? isRetried) === isRetried && visit(end, sequel) === 'stop') return view.endAt(end.position);
     }
     examined += blockPrice + ('records' in source ? 0 : records.length);
     if (examined >= maxExamined && source !== sources.at(-1)) return view.endAfter(source);
@@ -117,19 +120,19 @@ export function* scanEnds(context: HistoryContext, scan: EndScan, visit: EndVisi
   return view.endAt(undefined);
 }
 
-/** Tells which ends were followed by a retry. It reads only the blocks that may have one for the ends in question. */
+/** Tells which ends were followed by a retry or a dismissal. It reads only the blocks that may have one for the ends in question. */
 class Retries {
   readonly #view: View;
   #unread: readonly Source[];
-  /** The position of the last retry, by the id and the time of the end. */
-  readonly #positions = new Map<string, RecordPosition>();
+  /** The sequels and the position of the last one, by the id and the time of the end. */
+  readonly #sequels = new Map<string, { readonly sequel: Sequel; readonly position: RecordPosition }>();
 
   constructor(context: HistoryContext) {
     this.#view = new View(context, { order: 'oldest', full: false });
     this.#unread = this.#view.sources(this.#view.heads.filter(({ retriedTs }) => retriedTs < Infinity));
   }
 
-  *follow({ id, ts, position }: HistoryRecord): Routine<boolean> {
+  *follow({ id, ts, position }: HistoryRecord): Routine<Sequel | undefined> {
     const isDue = (source: Source): boolean => source.to > position && ('records' in source || source.retriedTs <= ts);
     const due = this.#unread.filter(isDue);
     if (due.length > 0) this.#unread = this.#unread.filter((source) => !isDue(source));
@@ -137,8 +140,10 @@ class Retries {
       for (const record of yield* this.#view.recordsOf(source, false, { sorts: sortsOf(['retried']) })) {
         if (record.kind !== 'retried') continue;
         const key = `${record.id} ${record.endedTs}`;
-        this.#positions.set(key, Math.max(record.position, this.#positions.get(key) ?? 0));
+        const known = this.#sequels.get(key);
+        this.#sequels.set(key, { sequel: sequelOf(record, known?.sequel), position: Math.max(record.position, known?.position ?? 0) });
       }
-    return (this.#positions.get(`${id} ${ts}`) ?? 0) > position;
+    const found = this.#sequels.get(`${id} ${ts}`);
+    return found !== undefined && found.position > position ? found.sequel : undefined;
   }
 }

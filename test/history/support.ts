@@ -104,8 +104,8 @@ export class Keeper {
   list(scan: Partial<EndScan> = {}) {
     const ids: string[] = [];
     const whole = { order: 'oldest', full: false, maxExamined: Infinity, ...scan } as const;
-    const take = ({ id }: { readonly id: string }, isRetried: boolean): 'next' => {
-      ids.push(isRetried ? `${id}*` : id);
+    const take = ({ id }: { readonly id: string }, sequel: string | undefined): 'next' => {
+      ids.push(sequel === 'retried' ? `${id}*` : id);
       return 'next';
     };
     return { ids, ...this.#archive.finish(this.history.read((context) => scanEnds(context, whole, take))) };

@@ -32,7 +32,10 @@ const endSchema = pickFields(
   'error',
   'reason',
   'retried',
+  'dismissed',
 );
+const sequelOf = ({ retried, dismissed }: z.infer<typeof endSchema>): string | undefined =>
+  retried === true ? 'retried' : dismissed === true ? 'dismissed' : undefined;
 const recordsSchema = pickFields(taskHistoryAnswer, 'attempts', 'files', 'isCut', 'gaps').extend({ ends: endSchema.array() });
 const wholeEndsSchema = pickFields(taskHistoryAnswer, 'gaps').extend({ ends: z.array(z.unknown()) });
 
@@ -83,7 +86,7 @@ async function listEnds({ limit = 100, cursor, ...query }: HistoryQuery & PageFl
     end.id,
     end.type,
     end.queue,
-    end.retried === true ? `${end.state} (retried)` : end.state,
+    sequelOf(end) === undefined ? end.state : `${end.state} (${sequelOf(end)})`,
     end.agent ?? '-',
     end.endedAt.replace(/\.\d+/, ''),
     end.durationMs === undefined ? '-' : spanText(end.durationMs),
@@ -103,7 +106,7 @@ async function showRecords(id: string, { http, printer, settings: { consistency 
   });
   printer.value(answer, () =>
     [
-      ...ends.map(({ state, endedAt, retried }) => `task ${id}  ${state}  at ${endedAt}${retried === true ? ', then retried' : ''}`),
+      ...ends.map((end) => `task ${id}  ${end.state}  at ${end.endedAt}${sequelOf(end) === undefined ? '' : `, then ${sequelOf(end)}`}`),
       ...files.map(({ name, bytes, attachedAt }) => `file ${name}  ${bytes} bytes  at ${attachedAt}`),
       tableText(['ATTEMPT', 'AGENT', 'STARTED', 'DURATION', 'END', 'COST', 'ERROR'], rows, printer.colors),
     ].join('\n'),

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { statsAnswer } from '../../contract/history-stats.ts';
+import { statsAnswer, statsQuery } from '../../contract/history-stats.ts';
 import { sumOfStats } from '../../contract/stats-sums.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { weightOfJson } from '../../core/json-text.ts';
@@ -137,7 +137,8 @@ export const summedStats: Way = async (call) => {
   const { positions, outcomes } = await nextPages(call, statsAnswer);
   for (const each of outcomes) if ('value' in each) positions[each.cell] = each.value.cursor ?? ended;
   const hasMore = valuesIn(outcomes).some(({ cursor }) => cursor !== undefined);
-  return { body: { ...sumOfStats(valuesIn(outcomes)), cursor: hasMore ? positions.join('_') : undefined, ...missingIn(outcomes) } };
+  const sum = sumOfStats(valuesIn(outcomes), statsQuery.shape.maxCauses.parse(call.query['maxCauses']));
+  return { body: { ...sum, cursor: hasMore ? positions.join('_') : undefined, ...missingIn(outcomes) } };
 };
 
 /** Tasks by one of their times. */

@@ -76,10 +76,10 @@ export class EndCounts {
     return all;
   }
 
-  view(): HistoryStats {
+  view(maxCauses?: number): HistoryStats {
     const groups = [...this.#groups].map(([key, sums]) => ({ key, ...sums.view() }));
     const buckets = [...this.#buckets].map(([ts, sums]) => ({ at: new Date(ts).toISOString(), ...sums.view() }));
-    return sumOfStats([{ total: this.#total.view(), groups, buckets, causes: [...this.#causes.values()] }]);
+    return sumOfStats([{ total: this.#total.view(), groups, buckets, causes: [...this.#causes.values()] }], maxCauses);
   }
 }
 

@@ -20,12 +20,12 @@ export const historyStatsRoute = (node: NodeService): Route =>
     handle: async ({ query, by, read, signal }) => {
       await read(query.consistency);
       const counts = new EndCounts(query);
-      const count: EndVisitor = ({ task, ts }, isRetried) => {
-        if (isRetried && query.count === 'tasks') counts.addUsage(task, ts);
+      const count: EndVisitor = ({ task, ts }, sequel) => {
+        if (sequel !== undefined && query.count === 'tasks') counts.addUsage(task, ts);
         else counts.add(task, ts);
         return counts.isFull ? 'stop' : 'next';
       };
       const { cursor, gaps } = await node.history.scan({ ...query, order: 'newest', full: false, maxExamined }, count, { signal, by });
-      return { body: { ...counts.view(), cursor: cursor?.toString(), gaps: gapsView(gaps) } };
+      return { body: { ...counts.view(query.maxCauses), cursor: cursor?.toString(), gaps: gapsView(gaps) } };
     },
   });

@@ -14,7 +14,7 @@ import { taskParams } from '../../contract/requests/tasks.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { taskId } from '../../core/ids.ts';
 import { hasInstructions, type Instructions, instructionsLength } from '../../core/instructions.ts';
-import type { EndScan, EndVisitor, RecordVisitor } from '../../history/queries.ts';
+import { type EndScan, type EndVisitor, type RecordVisitor, type Sequel, sequelOf } from '../../history/queries.ts';
 import { positionsIn } from '../../history/stretches.ts';
 import type { NodeService, TokenBounds } from '../../node/service.ts';
 import type { CommandOf } from '../../state/commands.ts';
@@ -148,14 +148,14 @@ const weightOfEnd = (task: Task, full: boolean): number => itemText + (full ? we
 async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bounds: TokenBounds): Promise<ViewOf<typeof endsAnswer>> {
   const items: ViewOf<typeof endAnswer>[] = [];
   let [weight, last] = [0, 0];
-  const take: EndVisitor = (end, isRetried) => {
+  const take: EndVisitor = (end, sequel) => {
     const instructions = scan.full ? batchInstructions(node, end.task) : undefined;
     weight += weightOfEnd(end.task, scan.full) + instructionsLength(instructions);
     if (weight > maxPageText && items.length > 0) return 'stop';
     last = end.position;
     // With cells, a merged page may end after any item.
     items.push(
-      Object.assign(endView(node, end, isRetried, scan.full), instructionsView(instructions), { position: node.cells && String(last) }),
+      Object.assign(endView(node, end, sequel, scan.full), instructionsView(instructions), { position: node.cells && String(last) }),
     );
     return items.length < limit ? 'next' : 'stop';
   };
@@ -174,15 +174,15 @@ async function pastOf(node: NodeService, id: string, bounds: TokenBounds): Promi
   const ends: Past['ends'][number][] = [];
   const attempts: Past['attempts'][number][] = [];
   const files: Past['files'][number][] = [];
-  const retriedEnds = new Set<number>();
+  const sequels = new Map<number, Sequel>();
   let weight = 0;
   const take: RecordVisitor = (record) => {
     const attempt = attemptIn(record);
     if (attempt !== undefined) attempts.unshift(attemptView(record, attempt));
     const instructions = record.kind === 'end' ? batchInstructions(node, record.task) : undefined;
-    if (record.kind === 'retried') retriedEnds.add(record.endedTs);
+    if (record.kind === 'retried') sequels.set(record.endedTs, sequelOf(record, sequels.get(record.endedTs)));
     else if (record.kind === 'end')
-      ends.unshift({ ...wholeEndView(node, record, retriedEnds.has(record.ts)), ...instructionsView(instructions) });
+      ends.unshift({ ...wholeEndView(node, record, sequels.get(record.ts)), ...instructionsView(instructions) });
     else if (record.kind === 'file' && record.sha256 !== undefined) {
       const { createdIndex, fence, name, offset, length, sha256, ts } = record;
       files.unshift({ createdIndex, fence, name, bytes: offset + length, sha256, attachedAt: dateOf(ts) });

@@ -42,7 +42,7 @@ export interface EndRecord extends TaskRecord {
   readonly endedAt: string;
   /** Why it has ended without success. */
   readonly reason?: string;
-  /** It was requeued after this end. */
+  /** It was requeued, or replaced by a copy, after this end. */
   readonly retried?: true;
   /** These four are set in a whole task that has used steps. */
   readonly steps?: TaskSteps['items'];

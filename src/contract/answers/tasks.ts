@@ -101,7 +101,7 @@ export const taskAnswerFields = {
   durationMs: ms.optional().describe('of the attempt with which it has ended'),
   archived: z.literal(true).optional().describe('it was read from the history'),
   retriedAs: text.optional().describe('the copy that has taken the place of an archived task; not in lists'),
-  dismissed: z.literal(true).optional().describe('its failure no longer counts; not in lists'),
+  dismissed: z.literal(true).optional().describe('its failure no longer counts'),
   gaps,
   endedAt: z.iso.datetime().optional(),
   deadlineAt: z.iso.datetime().optional(),

@@ -24,6 +24,7 @@ const endsSchema = pickFields(endsAnswer, 'cursor', 'gaps', 'missingCells').exte
     'spent',
     'error',
     'retried',
+    'dismissed',
   ).array(),
 });
 const [batchSchema, rowsSchema, statsSchema] = [lenient(batchAnswer), lenient(rowsAnswer), lenient(statsAnswer)];
