@@ -64,8 +64,8 @@ export class RemovalsAreDue implements WorkInvariant {
     const obstacle = obstacleToRemoval(this.#taskModel, task);
     if (obstacle !== undefined && !this.#taskModel.kept.has(id)) return `${id} is removed, although ${obstacle}`;
     const command = this.#command;
-    if (command?.op === 'PurgeTask' ? command.task === id : command?.op === 'EraseTasks' && command.ids.some((each) => each.task === id))
-      return undefined;
+    if ((command?.op === 'PurgeTask' || command?.op === 'SettleFailure') && command.task === id) return undefined;
+    if (command?.op === 'EraseTasks' && command.ids.some((each) => each.task === id)) return undefined;
     if (this.#isOverdue(task, state)) return undefined;
     if (!this.#areTooMany(task, removable, state)) return `${id} is removed ${state.ts - endTsOf(task)} ms after its end`;
     const isRival = (other: ModelledTask): boolean =>

@@ -336,12 +336,14 @@ function lettersIn({ tasks, live }: QueueModel, queue: string): readonly QueuedT
 }
 
 /**
- * A dead task stays until it is purged, too old or the oldest of too many. Its removal is an event ("Dead letters").
+ * A dead task stays until it is purged, dismissed, too old or the oldest of too many. Its removal is an event
+ * ("Dead letters").
  */
 export const deadLettersStay: WorkInvariant = {
   name: 'dead-letters-stay',
   onEvent(queueModel, event, command) {
-    if (event.kind !== 'queue' || event.change !== 'dropped' || command.op === 'PurgeTask') return undefined;
+    if (event.kind !== 'queue' || event.change !== 'dropped') return undefined;
+    if (command.op === 'PurgeTask' || (command.op === 'SettleFailure' && command.task === event.task)) return undefined;
     const letters = lettersIn(queueModel, event.queue);
     const diedTs = letters.find(({ id }) => id === event.task)?.last.ts;
     // A task that others name is a matter for `predecessors-stay`.

@@ -14,7 +14,6 @@ const excused: Readonly<Record<string, readonly string[]>> = {
     'command PutSecret',
     'command ReportCopy',
     'command Revoke',
-    'command SettleFailure',
     "log can't open this node's share",
     'log could not pass on a share',
     'log the seal key is damaged',
