@@ -84,7 +84,7 @@ export function withToldSides(kind: SplitClass, guessed: Sides, told: Sides): { 
   const others = new Set(guessed.slice(1).flat());
   let sides = guessed;
   // If two nodes disagree, one has missed the other for a while, so the larger side counts.
-  for (const side of told.toSorted((a, b) => a.length - b.length)) {
+  for (const side of told.map((nodes) => [...new Set(nodes)]).toSorted((a, b) => a.length - b.length)) {
     if (!side.every((node) => others.has(node))) continue;
     const at = sides.findIndex((whole) => whole.some((node) => side.includes(node)));
     const rest = sides.map((whole) => whole.filter((node) => !side.includes(node)));

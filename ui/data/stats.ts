@@ -14,16 +14,16 @@ export const failedStates = 'dead,expired';
 export const failuresIn = ({ dead, expired }: Pick<EndTally, 'dead' | 'expired'>): number => dead + expired;
 
 /** A failure that was retried since counts only with its cost. `cursor` says that there are older ends. */
-async function readStats(query: Query): Promise<HistoryStats> {
+async function readStats(query: Query, maxCauses?: number): Promise<HistoryStats> {
   const pages: HistoryStats[] = [];
-  do pages.push(await get<HistoryStats>('/v1/history/stats', { ...query, count: 'tasks', cursor: pages.at(-1)?.cursor }));
+  do pages.push(await get<HistoryStats>('/v1/history/stats', { ...query, count: 'tasks', maxCauses, cursor: pages.at(-1)?.cursor }));
   while (pages.at(-1)?.cursor !== undefined && pages.length < maxPages);
-  return { ...sumOfStats(pages), cursor: pages.at(-1)?.cursor };
+  return { ...sumOfStats(pages, maxCauses), cursor: pages.at(-1)?.cursor };
 }
 
 /** The ends since a date, or in the period of that name. */
-export const useStats = (filter: Query, since: string): Read<HistoryStats> =>
-  useRead(JSON.stringify([filter, since]), () => readStats({ ...filter, since: timeOf(since) }), occasions);
+export const useStats = (filter: Query, since: string, maxCauses?: number): Read<HistoryStats> =>
+  useRead(JSON.stringify([filter, since, maxCauses]), () => readStats({ ...filter, since: timeOf(since) }, maxCauses), occasions);
 
 export type Trend = HistoryStats & { readonly steps: Steps };
 

@@ -72,7 +72,7 @@ const Changes = ({ changes, rivals }: { readonly changes: readonly OpenChange[];
         <span class="quiet">{[change.id, change.title, change.resolution && 'resolution'].filter(Boolean).join(' · ')}</span>
       </div>,
       <ChangeSize change={change.resolution ?? change} />,
-      rivals && (rivals.has(change.id) ? <Conflicts id={change.id} rivals={rivals} /> : <span class="quiet">not compared</span>),
+      rivals?.has(change.id) === true ? <Conflicts id={change.id} rivals={rivals} /> : <span class="quiet">not compared</span>,
       <Pill state={change.stage} />,
     ]}
   />

@@ -47,10 +47,10 @@ const kinds: readonly (readonly [title: string, page: string, find: (search: str
     'Tasks',
     'tasks',
     async (search) => {
-      const { items, hasMore, refusal } = await searchTasks({ search }, 1);
+      const { items, cursor, isCut, refusal } = await searchTasks({ search });
       return {
         items: items.map(({ id, title, state }) => thing('tasks', id, spaced(state), shownTitle(title))),
-        hasMore,
+        hasMore: isCut || cursor !== undefined,
         refusal: refusal?.message,
       };
     },

@@ -21,6 +21,9 @@ const classes: Readonly<Record<string, string>> = {
   flapping: 'Flapping links',
 };
 
+/** A node keeps a hundred. */
+const splitsPerPage = 10;
+
 const titleOf = (split: Split): string => classes[split.class] ?? split.class;
 const sidesOf = ({ sides }: Split): string => sides.map((side) => side.join(', ')).join('  |  ');
 const stateOf = ({ endMs }: Split): string => (endMs === null ? 'not_healed' : 'healed');
@@ -49,6 +52,7 @@ export function Splits() {
                 <Card title="Earlier">
                   <PagedTable
                     of="splits"
+                    size={splitsPerPage}
                     textsOf={(split) => [split.id, titleOf(split), sidesOf(split)]}
                     heads={['Split', 'Began', 'Lasted', 'Requeued']}
                     items={older}

@@ -27,6 +27,8 @@ export function Causes({ stats, filter, most = 5 }: CausesProps) {
   if (stats === undefined || stats.causes.length === 0) return null;
   const failures = failuresIn(stats.total);
   const shown = most === 'all' ? stats.causes : stats.causes.slice(0, most);
+  const paged = pagedIn({ data: { items: shown } }, ({ cause, task }) => [cause, task], { size: 50 });
+  const isEnd = most !== 'all' || paged.data?.cursor === undefined;
   const others = shown.reduce((left, { count }) => left - count, failures);
   const failed = { ...filter, state: failedStates };
   const listOf = (causes: readonly HistoryStats['causes'][number][]) => (
@@ -39,13 +41,13 @@ export function Causes({ stats, filter, most = 5 }: CausesProps) {
   return (
     <Card title="Errors by cause" aside={<a href={linkToTasks(failed)}>{counted(failures, 'failed task')}</a>}>
       {most === 'all' ? (
-        <List of="causes" paged={pagedIn({ data: { items: shown } }, ({ cause, task }) => [cause, task], { size: 50 })}>
+        <List of="causes" paged={paged}>
           {listOf}
         </List>
       ) : (
         listOf(shown)
       )}
-      {others > 0 && <p class="quiet">And {counted(others, 'task')} with other causes.</p>}
+      {isEnd && others > 0 && <p class="quiet">And {counted(others, 'task')} with other causes.</p>}
     </Card>
   );
 }

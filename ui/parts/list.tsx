@@ -44,13 +44,14 @@ export const isBlank = ({ data, cursorName }: Paged<unknown>): boolean =>
 
 type TableProps<T> = Parameters<typeof Table<T>>[0];
 
+interface PagedTableProps<T> extends TableProps<T> {
+  readonly of: string;
+  readonly textsOf: (item: T) => readonly (string | undefined)[];
+  readonly size?: number;
+}
+
 /** A table of items that the page has as a whole. It gets a search once it has several pages. */
-export function PagedTable<T>({
-  of,
-  textsOf,
-  ...table
-}: TableProps<T> & { readonly of: string; readonly textsOf: (item: T) => readonly (string | undefined)[] }) {
-  const size = 100;
+export function PagedTable<T>({ of, textsOf, size = 100, ...table }: PagedTableProps<T>) {
   if (table.items.length <= size) return <Table {...table} />;
   return (
     <>

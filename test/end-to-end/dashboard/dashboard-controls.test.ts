@@ -2,10 +2,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { Browser } from 'playwright-core';
+import { createClient, createWorker, FatalTaskError } from '../../../src/client/index.ts';
 import { stepsCapability } from '../../../src/core/steps.ts';
 import { startBrowser } from '../../support/dashboard/browser.ts';
 import { Tab } from '../../support/dashboard/dashboard-tab.ts';
 import { served, until } from '../../support/polling.ts';
+import { inProcess } from '../../support/processes/executable.ts';
 import { ProcessCluster } from '../../support/processes/process-cluster.ts';
 
 const numbered = (stem: string, count: number): string[] => Array.from({ length: count }, (_, at) => `${stem}${1000 + at}`);
@@ -16,8 +18,6 @@ describe('end to end: the actions and the lists of the dashboard', function () {
   let browser: Browser;
   let tab: Tab;
   let token: string;
-  /** The tab's requests that change something. */
-  const changes: string[] = [];
 
   const ask = (method: string, path: string, body?: unknown) =>
     served(`${cluster.endpoints[0]}/v1/${path}`, {
@@ -44,12 +44,7 @@ describe('end to end: the actions and the lists of the dashboard', function () {
     for (let at = 0; at < names.length; at += 50) await Promise.all(names.slice(at, at + 50).map(make));
   }
 
-  /** Double-clicks the first button with this name, and returns the changes that the tab has sent. */
-  async function twice(label: string): Promise<readonly string[]> {
-    changes.length = 0;
-    await tab.doubleClick(tab.button(label).first());
-    return changes;
-  }
+  const twice = (label: string) => tab.doubleClick(tab.button(label).first());
 
   before(async () => {
     [cluster, browser] = await Promise.all([
@@ -58,9 +53,6 @@ describe('end to end: the actions and the lists of the dashboard', function () {
     ]);
     token = readFileSync(join(cluster.directory, 'admin.token'), 'utf8').trim();
     tab = await open(token);
-    tab.page.on('request', (request) => {
-      if (request.method() !== 'GET') changes.push(`${request.method()} ${new URL(request.url()).pathname.slice('/v1/'.length)}`);
-    });
   });
 
   afterEach(() => expect(tab.faults.splice(0)).to.deep.equal([]));
@@ -93,13 +85,13 @@ describe('end to end: the actions and the lists of the dashboard', function () {
         observer.disconnect();
         setTimeout(() => done(document.querySelector('.needs button').click()));
       }).observe(document.body, { childList: true, subtree: true }))`);
-      changes.length = 0;
+      tab.changes.length = 0;
 
       await ask('DELETE', 'tasks/gate-1002');
       await clicked;
 
       await tab.isCalm();
-      expect(changes).to.deep.equal([]);
+      expect(tab.changes).to.deep.equal([]);
       await ask('DELETE', 'tasks/gate-1003');
     });
 
@@ -132,7 +124,7 @@ describe('end to end: the actions and the lists of the dashboard', function () {
       }
     });
 
-    it('acts once on rows, and saves one file', async () => {
+    it('acts once on rows, and saves each file once', async () => {
       const files: string[] = [];
       tab.page.on('download', (file) => files.push(file.suggestedFilename()));
       await ask('POST', 'tasks/pair-1/fail', { fence: await claim('pair-1'), error: 'no', retryable: false });
@@ -142,21 +134,35 @@ describe('end to end: the actions and the lists of the dashboard', function () {
       expect(await twice('Cancel 1')).to.deep.equal(['DELETE tasks/pair-1']);
       expect(await twice('Cancel the rest')).to.deep.equal(['POST batches/pair/cancel']);
       await twice('Download CSV');
+      await twice('Download workbook');
 
-      expect(await until('the file', () => (files.length > 0 ? files : undefined))).to.deep.equal(['pair.csv']);
+      expect(await until('the files', () => (files.length > 1 ? files : undefined))).to.deep.equal(['pair.csv', 'pair.xlsx']);
+    });
+
+    it('acts once on each selected task', async () => {
+      for (const id of numbered('pack-', 4)) await die(id, { type: 'pack' });
+      await tab.go('/tasks?type=pack&state=dead');
+      const select = async (...ids: string[]): Promise<void> => {
+        for (const id of ids) await tab.page.getByLabel(`Select ${id}`).check();
+      };
+
+      await select('pack-1000', 'pack-1001');
+      expect(await twice('Retry 2')).to.have.members(['POST tasks/pack-1000/retry', 'POST tasks/pack-1001/retry']);
+      await tab.page.getByLabel('Select pack-1001').waitFor({ state: 'detached' });
+      await select('pack-1002', 'pack-1003');
+      expect(await twice('Dismiss 2')).to.have.members(['POST tasks/pack-1002/dismiss', 'POST tasks/pack-1003/dismiss']);
+
+      await tab.sees('No such tasks');
     });
 
     it('casts one ballot, on a page with the times and the signers of the vote', async () => {
       const { id } = await ask('POST', 'votes', { subject: 'release:2', timeoutMs: 600_000 });
       const operatorOf = (node: number): string => readFileSync(join(cluster.directory, `node-${node}`, 'operator.token'), 'utf8').trim();
       const operator = await open(operatorOf(1), `decisions/${String(id)}`);
-      let ballots = 0;
-      operator.page.on('request', (request) => (ballots += request.method() === 'POST' ? 1 : 0));
       await operator.sees(/Opened\d+ \w+ \d{4}.*Time left\d+ min.*Act by\d+ \w+ \d{4}/);
 
-      await operator.doubleClick(operator.button('Vote approve'));
+      expect(await operator.doubleClick(operator.button('Vote approve'))).to.deep.equal([`POST votes/${String(id)}/ballots`]);
 
-      expect(ballots).to.equal(1);
       for (const node of [2, 3])
         await served(`${cluster.endpoints[node - 1]}/v1/votes/${String(id)}/ballots`, {
           method: 'POST',
@@ -208,6 +214,9 @@ describe('end to end: the actions and the lists of the dashboard', function () {
 
       await tab.sees('No failures');
       expect(await ask('GET', 'tasks/typo')).to.include({ state: 'dead', archived: true, dismissed: true });
+      const ends = [(await ask('GET', 'history?prefix=typo&retried=false'))['items'], (await ask('GET', 'history/tasks/typo'))['ends']];
+      for (const [end] of ends as object[][]) expect(end).to.include({ dismissed: true }).and.not.have.property('retried');
+      await tab.go('/tasks?search=typo', /typo broke\s*dismissed/);
       expect(await ask('POST', 'tasks/ship/dismiss')).to.include({ code: 'wrong_state' });
     });
 
@@ -310,28 +319,30 @@ describe('end to end: the actions and the lists of the dashboard', function () {
 
   describe('a list of ten pages @soak', () => {
     /** Follows the links to the next page, and returns all names that match. */
-    async function namesIn(list: string, wanted: RegExp, first: string): Promise<readonly string[]> {
-      const pager = tab.page.getByLabel(`Pages of the ${list}`);
-      const next = pager.getByText('Next page');
+    async function namesIn(list: string, wanted: RegExp, first: string, pages: 'one' | 'many' = 'many'): Promise<readonly string[]> {
+      const pager = `[aria-label="Pages of the ${list}"]`;
+      // In one step, because the page may change between two.
+      const texts = `['main', '${pager}'].map((selector) => document.querySelector(selector)?.innerText ?? '')`;
       const names = new Set<string>();
       await tab.sees(first);
       for (;;) {
-        const { found, isLast } = await until(`a new page of the ${list}`, async () => {
-          const links = (await pager.allInnerTexts()).join();
-          const shown = (await tab.page.getByRole('main').innerText()).match(wanted) ?? [];
-          if (links.trim() === '← First page') return { found: shown, isLast: true };
-          return shown.some((name) => !names.has(name)) ? { found: shown, isLast: names.size === 0 && links === '' } : undefined;
+        const { found, hasNext } = await until(`a new page of the ${list}`, async () => {
+          const [text = '', links = ''] = await tab.page.evaluate<string[]>(texts);
+          const shown = text.match(wanted) ?? [];
+          // A page has its links only once it is full.
+          const isNew = shown.some((name) => !names.has(name)) && (links !== '' || pages === 'one');
+          return isNew || links.trim() === '← First page' ? { found: shown, hasNext: links.includes('Next page') } : undefined;
         });
         for (const name of found) names.add(name);
-        if (isLast) return [...names].toSorted();
-        if ((await pager.innerText()).includes('Next page')) await next.click();
+        if (!hasNext) return [...names].toSorted();
+        await tab.page.locator(pager).getByText('Next page').click();
       }
     }
 
     /** Pages to the end of the list, and then searches for one of its names. */
-    async function tryList(path: string, list: string, names: readonly string[]): Promise<void> {
+    async function tryList(path: string, list: string, names: readonly string[], given?: RegExp): Promise<void> {
       const stem = names[0]?.slice(0, -4) ?? '';
-      const pattern = new RegExp(`${stem}\\d{4}`, 'g');
+      const pattern = given ?? new RegExp(`${stem}\\d{4}`, 'g');
       await tab.go(path);
       expect(await namesIn(list, pattern, stem)).to.deep.equal(names);
       const wanted = names[Math.floor(names.length / 2)] ?? '';
@@ -353,11 +364,16 @@ describe('end to end: the actions and the lists of the dashboard', function () {
       await tryList('/agents', 'agents', names);
 
       await tab.go('/agents?all=gpu');
-      expect(await namesIn('agents', /fleet-\d+/g, 'fleet-1875')).to.have.length(8);
+      expect(await namesIn('agents', /fleet-\d+/g, 'fleet-1875', 'one')).to.have.length(8);
       await tab.check('registry', 'light', 'phone');
       await tab.go('/agents?any=gpu,tpu&none=arm&where=end=5, all=a,b&status=available');
       await tab.page.getByRole('link', { name: 'fleet-1000' }).waitFor({ state: 'detached' });
-      expect(await namesIn('agents', /fleet-\d+/g, 'fleet-1875')).to.deep.equal(['fleet-1125', 'fleet-1375', 'fleet-1625', 'fleet-1875']);
+      expect(await namesIn('agents', /fleet-\d+/g, 'fleet-1875', 'one')).to.deep.equal([
+        'fleet-1125',
+        'fleet-1375',
+        'fleet-1625',
+        'fleet-1875',
+      ]);
     });
 
     it('of reserved files', async () => {
@@ -443,13 +459,50 @@ describe('end to end: the actions and the lists of the dashboard', function () {
       await tab.page.getByRole('cell', { name: 'kin-1999' }).waitFor();
 
       await tab.go('/tasks?label=of=parent', 'Select all 100 that are shown');
-      for (let shown = 200; shown <= 1000; shown += 100) {
-        await tab.button('Look further back').click();
-        await tab.page
-          .locator('tbody tr')
-          .nth(shown - 1)
-          .waitFor();
-      }
+      expect(await namesIn('tasks', /kin-\d{4}/g, 'kin-1999')).to.deep.equal(types);
+      expect(await tab.page.locator('tbody tr').count()).to.be.at.most(100);
+    });
+
+    it('of open changes, and of the causes of errors', async () => {
+      const patches = numbered('patch-', 1000);
+      const failures = numbered('flaw-', 500);
+      // Digits tell no causes apart.
+      const causeOf = (id: string): string => id.replaceAll(/\d/g, (digit) => 'abcdefghij'.charAt(Number(digit)));
+      const facts = { repository: 'shop', worktree: 'w', base: 'a'.repeat(40), commit: 'b'.repeat(40), files: 1, added: 1, removed: 0 };
+      const client = createClient({ endpoints: cluster.endpoints, token });
+      const worker = createWorker({ client, agent: { id: 'author', capabilities: ['git'], concurrency: 100 } })
+        .onTask('fix', (_task, context) => context.attach('change.json', JSON.stringify(facts)))
+        .onTask('flaw', ({ id }) => Promise.reject(new FatalTaskError(causeOf(id))));
+      await worker.start();
+      await forEach(patches, (id) => client.tasks.submit({ id, type: 'fix', requires: ['git'] }));
+      await forEach(failures, (id) => client.tasks.submit({ id, type: 'flaw', requires: ['git'] }));
+      await forEach([...patches, ...failures], (id) => ask('GET', `tasks/${id}?wait=60s`));
+      await worker.drain();
+      client.close();
+
+      await tryList('/reviews', 'open changes', patches);
+      await tab.go('/reviews?search=patch-100', 'patch-1009');
+      await tab.check('reviews', 'light', 'phone');
+      await tryList('/errors?type=flaw', 'causes', failures.map(causeOf), /flaw-[a-j]{4}/g);
+    });
+
+    it('of splits', async () => {
+      await cluster.dev('partition', 4);
+      await tab.go('/splits', 'not healed');
+      await inProcess('dev', 'heal', '--dir', cluster.directory);
+      await tab.sees('Heal report');
+      // A hundred real splits would take minutes, so the page gets copies of this one.
+      const split = ((await ask('GET', 'partition/history'))['items'] as object[]).at(-1);
+      const lost = numbered('lost-', 99);
+      const items = [...lost.map((name) => ({ ...split, id: name, sides: [['node-1'], [name]] })), split];
+      await tab.page.route('**/v1/partition/history*', (route) => route.fulfill({ json: { items } }));
+      await tab.go('/now', 'The cluster is healthy');
+
+      await tryList('/splits', 'splits', lost);
+
+      await tab.go('/splits', 'lost-1098');
+      await tab.check('splits', 'light', 'phone');
+      await tab.page.unrouteAll();
     });
 
     it('is searched with all others by a part of a name', async () => {

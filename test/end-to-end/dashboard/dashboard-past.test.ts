@@ -273,7 +273,7 @@ describe('end to end: past work in the dashboard', function () {
     await quick.onTask('raced', (_task, context) => context.attach('won.txt', 'first')).start();
     await has('tasks/raced', 'archived', true);
 
-    await tab.button('End the rest').click();
+    expect(await tab.doubleClick(tab.button('End the rest'))).to.deep.equal(['POST agents/limited/wake']);
     await tab.sees('limited no longer rests');
     await tab.go('/tasks/raced', 'won by raced.quick', 'raced.slow', 'Attempt 1');
 

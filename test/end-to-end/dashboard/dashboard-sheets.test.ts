@@ -126,7 +126,7 @@ describe('end to end: a spreadsheet in the dashboard, with answers by agreement'
 
     await tab.go('/batches/firms?state=disputed', 'Pick an answer for row 4', 'Rate Odd Shipping in 004', 'score differs012');
     await tab.check('dispute', 'phone', 'light');
-    await tab.button('Pick medium').click();
+    expect(await tab.doubleClick(tab.button('Pick medium'))).to.deep.equal(['POST tasks/firms-4/pick']);
 
     await until('the end of the batch', async () => (await client.batches.get('firms')).state === 'ended' || undefined);
     expect(await client.tasks.get('firms-4')).to.nested.include({ 'result.score': 1, winner: 'firms-4.medium' });

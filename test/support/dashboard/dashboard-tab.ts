@@ -18,6 +18,8 @@ export class Tab {
   readonly page: Page;
   /** Errors of scripts, breaches of the policy, and requests to other hosts. */
   readonly faults: string[] = [];
+  /** The requests that change something, such as `POST tasks/a/retry`. */
+  readonly changes: string[] = [];
   /** Number of open streams of events. */
   streams = 0;
 
@@ -28,7 +30,9 @@ export class Tab {
     page.on('console', (message) => void (/Content.Security.Policy/i.test(message.text()) && this.faults.push(message.text())));
     page.on('dialog', (dialog) => void (dialog.type() === 'confirm' ? dialog.accept() : this.faults.push(dialog.message())));
     page.on('request', (request) => {
-      if (new URL(request.url()).origin !== origin) this.faults.push(`a request to ${request.url()}`);
+      const url = new URL(request.url());
+      if (url.origin !== origin) this.faults.push(`a request to ${url.href}`);
+      if (request.method() !== 'GET') this.changes.push(`${request.method()} ${url.pathname.slice('/v1/'.length)}`);
       count(request.url(), 1);
     });
     page.on('requestfailed', (request) => count(request.url(), -1));
@@ -56,8 +60,9 @@ export class Tab {
     return this.page.getByRole('button', { name, exact: true });
   }
 
-  /** Clicks twice at the place of a control, 200 ms apart, whatever is there by then. Resolves once all is calm. */
-  async doubleClick(control: Locator): Promise<void> {
+  /** Clicks twice at the place of a control, 200 ms apart, whatever is there by then. Returns the changes once all is calm. */
+  async doubleClick(control: Locator): Promise<readonly string[]> {
+    this.changes.length = 0;
     await control.click({ trial: true });
     const { x = 0, y = 0, width = 0, height = 0 } = (await control.boundingBox()) ?? {};
     await this.page.mouse.move(x + width / 2, y + height / 2);
@@ -70,6 +75,7 @@ export class Tab {
       setTimeout(() => clicked(click()), 200);
     })`);
     await this.isCalm();
+    return [...this.changes];
   }
 
   /** Waits until no action runs or pauses. */

@@ -44,6 +44,11 @@ export class SecureCluster {
     return readFileSync(this.#path('admin.token'), 'utf8').trim();
   }
 
+  /** The variables with which a command gets in. */
+  get env(): Readonly<Record<string, string>> {
+    return { QUORATE_TOKEN: this.token, QUORATE_CA: this.#certificate };
+  }
+
   /** The flag with which Chromium trusts the nodes' key, and no other. */
   get browserFlag(): string {
     const key = new X509Certificate(readFileSync(this.#certificate)).publicKey.export({ type: 'spki', format: 'der' });
@@ -56,7 +61,7 @@ export class SecureCluster {
 
   start(node: string): void {
     const args = ['start', `--data-dir=${this.#path(node)}`, `--http-tls-cert=${this.#certificate}`, `--http-tls-key=${this.#key}`];
-    const env = { ...process.env, QUORATE_AUTH: 'token', QUORATE_ALLOW_CHAOS: 'true' };
+    const env = { ...process.env, QUORATE_AUTH: 'token', QUORATE_ALLOW_CHAOS: 'true', NODE_EXTRA_CA_CERTS: this.#certificate };
     this.#running.set(node, spawn(process.execPath, [judged.executable, ...args, ...steady], { env, stdio: logTo(this.#folder, node) }));
   }
 
@@ -125,7 +130,7 @@ export class SecureCluster {
 
   /** The output of a command at this node. */
   command(node: string, ...args: readonly string[]): Promise<string> {
-    const env = { ...process.env, QUORATE_TOKEN: this.token, QUORATE_CA: this.#certificate, NO_COLOR: '1' };
+    const env = { ...process.env, ...this.env, NO_COLOR: '1' };
     return judged.runIn({ env }, `--endpoints=${this.urlOf(node)}`, ...args);
   }
 
