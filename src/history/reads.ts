@@ -120,7 +120,10 @@ export function* scanEnds(context: HistoryContext, scan: EndScan, visit: EndVisi
   return view.endAt(undefined);
 }
 
-/** Tells which ends were followed by a retry or a dismissal. It reads only the blocks that may have one for the ends in question. */
+/**
+ * Tells which ends were followed by a retry or a dismissal. It reads only the blocks that may have one for the ends in
+ * question.
+ */
 class Retries {
   readonly #view: View;
   #unread: readonly Source[];

@@ -9,7 +9,7 @@ import { isSameList, type Advert } from './advert.ts';
 const maxSplits = 100;
 const maxHappenings = 2000;
 
-/** How long the links of a node may take to go or to return. If only some work for longer, that is a split of its own kind. */
+/** How long the links of a node may take to go or to return. If it takes longer, that is a split of its own kind. */
 const returnMs = 10_000;
 
 /** Limit of the different views that one record chooses from. */

@@ -29,7 +29,7 @@ const causeOfTask = ({ error, reason, history, state }: Listed): string => cause
 
 /**
  * A page of the tasks that meet a filter, from the state and the history together, the newest first. The two have no
- * common positions. So a cursor is the time of the last task that was shown, and the number of those shown with that time.
+ * common positions. So a cursor is the time of the last task shown, and the number of those shown with that time.
  */
 export async function searchTasks(filter: Filter, cursor = '', depth = 1): Promise<Found> {
   const { state, last, since = last, cause, label, ...others } = filter;
