@@ -99,18 +99,19 @@ export function steerTask(context: CommandSender): void {
   const withOne = (task: Task | undefined, act: (task: Task) => void): void => (task === undefined ? undefined : act(task));
   const draw = context.below(12);
   if (draw < 5) withOne(context.recent('blocked'), (task) => openGate(context, task, context.oneIn(4) ? 'after' : 'approval', draw > 0));
-  else if (draw < 8) withOne(context.recent('dead', 'cancelled', 'expired'), ({ id }) => context.send({ op: 'RetryTask', task: id }));
-  else if (draw < 9) withOne(context.recent('dead'), (task) => remove(context, task));
+  else if (draw < 8) withOne(context.recent('dead', 'cancelled', 'expired'), (task) => retryOrDismiss(context, task, draw === 7));
+  else if (draw < 9) withOne(context.recent('dead'), ({ id }) => context.send({ op: 'PurgeTask', task: id }));
   else
     withOne(draw < 10 ? context.recent('pending', 'blocked') : context.recent('running'), ({ id }) =>
       context.send({ op: 'CancelTask', task: id }),
     );
 }
 
-/** Dismisses every other dead task, and purges the rest. A row of a batch can't be dismissed. */
-function remove(context: CommandSender, { id: task, createdIndex, endedTs = 0, queue, swarm, extras }: Task): void {
-  const isDismissed = createdIndex % 2 === 0 && extras?.batch === undefined;
-  context.send(isDismissed ? { op: 'SettleFailure', task, createdIndex, endedTs, queue, swarm, copies: [] } : { op: 'PurgeTask', task });
+/** A row of a batch can't be dismissed. */
+function retryOrDismiss(context: CommandSender, failed: Task, mayDismiss: boolean): void {
+  const { id: task, state, createdIndex, endedTs = 0, queue, swarm, extras } = failed;
+  const isDismissed = mayDismiss && state === 'dead' && extras?.batch === undefined;
+  context.send(isDismissed ? { op: 'SettleFailure', task, createdIndex, endedTs, queue, swarm, copies: [] } : { op: 'RetryTask', task });
 }
 
 function openGate(context: CommandSender, { id }: Task, gate: 'after' | 'approval', open: boolean): void {
