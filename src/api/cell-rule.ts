@@ -32,6 +32,7 @@ export type WayRule =
   | 'sumStats'
   | 'watchOneCell'
   | 'submitTasks'
+  | 'eachTask'
   | 'eraseHistory'
   | 'createToken'
   | 'openVotes';

@@ -68,6 +68,7 @@ import { reservationRoutes } from './routes/reservations.ts';
 import { scheduleRoutes } from './routes/schedules.ts';
 import { secretRoutes } from './routes/secrets.ts';
 import { sessionRoutes } from './routes/sessions.ts';
+import { taskReportRoutes } from './routes/task-reports.ts';
 import { taskRoutes } from './routes/tasks.ts';
 import { rightsRoute, tokenRoutes } from './routes/tokens.ts';
 import { treeRoutes } from './routes/trees.ts';
@@ -123,6 +124,7 @@ const workRoutes = (node: NodeService): Route[] => [
   ...reservationRoutes(node),
   ...lockRoutes(node),
   ...taskRoutes(node),
+  ...taskReportRoutes(node),
   ...failureRoutes(node),
   ...stepRoutes(node),
   ...sourceRoutes(node),

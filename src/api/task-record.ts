@@ -26,7 +26,7 @@ export function liveTaskView(node: TaskReader, task: Task): ViewOf<typeof taskAn
 }
 
 /** A task with all that would take too long for a list. */
-function wholeTaskView(node: TaskReader, task: Task): ViewOf<typeof taskAnswer> {
+export function wholeTaskView(node: TaskReader, task: Task): ViewOf<typeof taskAnswer> {
   const [state, ts] = [node.state(), node.logTs()];
   const failed = awaitedBy(state, task).flatMap((before) => (isFailure(before.state) ? before.id : []));
   const blocks: string[] = [];

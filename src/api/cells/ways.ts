@@ -8,7 +8,7 @@ import type { CellRule, HomeRule, WayRule } from '../cell-rule.ts';
 import { parsePart } from '../route.ts';
 import { type CellCall, isOutage, type Way } from './cell-call.ts';
 import { joinAgents, joinedBy, mergedBy, summedStats, summing, tasksInOrderOf, waiting } from './listings.ts';
-import { creatingToken, erasing, submitting, toAllCells } from './writes.ts';
+import { creatingToken, erasing, submitting, toAllCells, toEachTask } from './writes.ts';
 
 /** The cell that holds what a request names; undefined if the request is for any cell. */
 export type Home = (call: CellCall) => number | undefined;
@@ -112,6 +112,7 @@ const ways: Readonly<Record<WayRule, Way>> = {
   sumStats: summedStats,
   watchOneCell: watchingOneCell,
   submitTasks: submitting,
+  eachTask: toEachTask,
   eraseHistory: erasing,
   createToken: creatingToken,
   openVotes: openingVotes,

@@ -30,6 +30,26 @@ export const submitting: Way = async (call) => {
   // A tool of MCP repeats only at this node, and its agent follows the events of this cell.
   const key = context.target === undefined ? context.header('idempotency-key') : undefined;
   const homes = tasks.map((task) => cellOfSubmission(task, key, call.own));
+  return await splitAmong(call, tasks, homes);
+};
+
+const namedTasks = z.array(z.object({ id: z.string() }));
+
+/** Gives each item of a list to the cell of its task. */
+export const toEachTask: Way = async (call) => {
+  const tasks = namedTasks.parse(parsePart(call.route.body, call.body, 'body'));
+  call.parsedQuery();
+  const homes = tasks.map(({ id }) => cellOf(id, call.own.of));
+  return await splitAmong(call, tasks, homes);
+};
+
+/** Sends each cell its part of the body, and joins the answers. `homes` has the cell of each task. */
+async function splitAmong(
+  call: CellCall,
+  tasks: readonly { readonly id?: string | undefined }[],
+  homes: readonly number[],
+): Promise<RouteAnswer> {
+  const { body } = call;
   const cells = [...new Set(homes)];
   if (!Array.isArray(body) || cells.length <= 1) return await call.at(cells[0] ?? call.own.number);
   const outcomes = await Promise.all(
@@ -46,7 +66,7 @@ export const submitting: Way = async (call) => {
   });
   // Each cell knows the repeats of its part.
   return { body: { items }, isPartial: true };
-};
+}
 
 const failuresIn = (outcomes: readonly CellOutcome<unknown>[]): Failure[] => outcomes.flatMap((each) => ('why' in each ? each.why : []));
 

@@ -220,7 +220,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
     answers: { 200: claimAnswer },
     handle: async ({
       params: { id },
-      body: { generation, max, waitMs, types, task: wanted },
+      body: { generation, max, waitMs, types, task: wanted, start },
       by,
       check,
       submit,
@@ -229,6 +229,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
       signal,
     }) => {
       const agent = agentId(id);
+      const arrivedMs = node.now();
       await knowRegistration(node, generation);
       check({ agent, generation });
       if (wanted !== undefined) check({ agent, tasks: [taskIdOf(wanted)] });
@@ -247,11 +248,13 @@ export const agentRoutes = (node: NodeService): Route[] => [
         takeBack();
         throw new QuorateError(failure('overloaded', 'too many responses are waiting to be read by clients; retry later'));
       }
+      // The receipt renews the leases, so the agent can tell from this whether the answer has come too late.
+      const leasedAfterMs = start ? undefined : Math.floor(node.now() - arrivedMs);
       const items = await received(node, claimed, submit, takeBack);
       const onEnded = (sent: Sent): void => {
         if (sent !== 'all') return node.release(items, sent === 'part');
         // Renews the leases for the agent, which may never send a heartbeat. Otherwise no attempt would begin.
-        for (const { taskId, fence } of items) node.taskHeartbeat(taskId, fence, {}).catch(() => {});
+        if (start) for (const { taskId, fence } of items) node.taskHeartbeat(taskId, fence, {}).catch(() => {});
         return undefined;
       };
       // Thousands of agents may get tasks together.
@@ -263,7 +266,7 @@ export const agentRoutes = (node: NodeService): Route[] => [
       const answerWith = (tasks: readonly HandedTask[]): Ok<typeof claimAnswer> => ({
         onEnded,
         again,
-        body: jsonText({ items: tasks.map(handedView) }),
+        body: jsonText({ items: tasks.map(handedView), leasedAfterMs }),
       });
       // Without this, a repeat would give the agent a task that it has finished, or that another one has.
       const again = async (turnOfRepeat: () => Promise<void>): Promise<Ok<typeof claimAnswer> | undefined> => {

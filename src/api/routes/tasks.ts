@@ -1,6 +1,7 @@
 import {
   comparedAnswer,
   purgedAnswer,
+  resultsAnswer,
   submittedAnswer,
   taskAnswer,
   taskChangeAnswer,
@@ -9,15 +10,13 @@ import {
 } from '../../contract/answers/tasks.ts';
 import { noQuery } from '../../contract/requests/general.ts';
 import {
-  completeBody,
-  failBody,
   gateBody,
   pickBody,
   purgeQuery,
-  releaseBody,
   retryBody,
   submitQuery,
   taskHeartbeatBody,
+  taskIdsBody,
   taskListBody,
   taskParams,
   taskQuery,
@@ -25,21 +24,20 @@ import {
   tasksQuery,
 } from '../../contract/requests/tasks.ts';
 import type { ViewOf } from '../../contract/view.ts';
-import { failure, QuorateError } from '../../core/errors.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { agentId, taskId, type TaskId } from '../../core/ids.ts';
 import { baseStep } from '../../core/source.ts';
 import { testOf } from '../../history/queries.ts';
 import type { NodeService } from '../../node/service.ts';
-import { maxResultLength } from '../../state/bounds.ts';
 import { subjectOf } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
-import { ordinalOf, type Task } from '../../tasks/task.ts';
+import { isTerminal, ordinalOf, type Task } from '../../tasks/task.ts';
 import { lacksAssignment } from '../callers.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
 import { type AnswerTo, indexHeader, type Ok, route, type Route, valueOf, type RouteContext } from '../route.ts';
 import { retryFromBase } from '../sources.ts';
 import { submissionFor, submitMany, submitOne, withoutIndex } from '../submitting.ts';
-import { liveTaskView, taskRecord } from '../task-record.ts';
+import { liveTaskView, taskRecord, wholeTaskView } from '../task-record.ts';
 import { fitting, weightOfTask } from '../views.ts';
 import { taskFileRoutes } from './task-files.ts';
 import { taskOutputRoute } from './task-output.ts';
@@ -98,6 +96,25 @@ export const taskRoutes = (node: NodeService): Route[] => [
     },
   }),
   route({
+    method: 'POST',
+    path: '/v1/tasks/results',
+    cell: 'eachTask',
+    needs: 'read',
+    isWait: true,
+    summary: 'Read those of up to 1000 tasks that have succeeded',
+    query: noQuery,
+    body: taskIdsBody,
+    answers: { 200: resultsAnswer },
+    handle: async ({ body, read }) => {
+      await read('linearizable');
+      const { tasks } = node.state();
+      const found = body.map(({ id }) => tasks.get(taskId(id))).map((task) => (task?.state === 'succeeded' ? task : undefined));
+      const shown = fitting(found, (task) => (task === undefined ? 0 : weightOfTask(task)));
+      const items = body.map(({ id }, at) => (shown[at] === undefined ? { id } : wholeTaskView(node, shown[at])));
+      return { body: { items }, isPartial: true };
+    },
+  }),
+  route({
     method: 'GET',
     path: '/v1/tasks',
     cell: 'listTasksByCreation',
@@ -141,13 +158,14 @@ export const taskRoutes = (node: NodeService): Route[] => [
     params: taskParams,
     query: taskQuery,
     answers: { 200: taskAnswer },
-    handle: async ({ params: { id }, query: { consistency, wait }, read, signal, by }) => {
+    handle: async ({ params: { id }, query: { consistency, wait }, read, turn, signal, by }) => {
       await read(consistency);
       if (wait !== undefined) {
-        await node.waitForTask(taskId(id), wait, signal, consistency);
-        await read(consistency);
+        const task = await node.waitForTask(taskId(id), wait, signal, consistency);
+        // Since the first read, the state is at least as new as the request. So an end needs no second one.
+        await (task !== undefined && isTerminal(task.state) ? turn() : read(consistency));
       }
-      return { body: await taskRecord(node, id, { signal, by }) };
+      return { headers: indexHeader(node.state().index), body: await taskRecord(node, id, { signal, by }) };
     },
   }),
   route({
@@ -161,72 +179,6 @@ export const taskRoutes = (node: NodeService): Route[] => [
     answers: { 200: taskChangeAnswer },
     handle: async ({ params: { id }, idempotencyKey, submit }) =>
       stateAnswer(id, await submit({ op: 'CancelTask', task: taskId(id) }, idempotencyKey)),
-  }),
-  route({
-    method: 'POST',
-    path: '/v1/tasks/:id/complete',
-    cell: 'byName',
-    needs: 'work',
-    summary: 'Complete a task, as its holder',
-    params: taskParams,
-    query: noQuery,
-    body: completeBody,
-    answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, body: { fence, result, usage }, idempotencyKey, submit }) => {
-      const text = JSON.stringify(result);
-      if (text.length > maxResultLength)
-        throw new QuorateError(
-          failure('too_large', `the result is ${Math.ceil(text.length / 1024)} KiB of JSON; the limit is ${maxResultLength / 1024} KiB`),
-        );
-      const command = { op: 'CompleteTask', task: taskId(id), fence, result: text, usage: ifKnown(node, usage) } as const;
-      return stateAnswer(id, await submit(command, idempotencyKey));
-    },
-  }),
-  route({
-    method: 'POST',
-    path: '/v1/tasks/:id/fail',
-    cell: 'byName',
-    needs: 'work',
-    summary: 'Report a failed attempt, as the holder of the task',
-    params: taskParams,
-    query: noQuery,
-    body: failBody,
-    answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, body: { fence, error, stack, retryable, usage }, idempotencyKey, submit }) => {
-      const command = {
-        op: 'FailTask',
-        task: taskId(id),
-        fence,
-        error,
-        retryable,
-        usage: ifKnown(node, usage),
-        stack: ifKnown(node, stack, 6),
-      } as const;
-      return stateAnswer(id, await submit(command, idempotencyKey));
-    },
-  }),
-  route({
-    method: 'POST',
-    path: '/v1/tasks/:id/release',
-    cell: 'byName',
-    needs: 'work',
-    summary: 'Return a task to the queue, as its holder, without counting the attempt',
-    params: taskParams,
-    query: noQuery,
-    body: releaseBody,
-    answers: { 200: taskChangeAnswer },
-    handle: async ({ params: { id }, body: { fence, usage, to, begun, rest }, idempotencyKey, submit }) => {
-      const command = {
-        op: 'ReleaseTask',
-        task: taskId(id),
-        fence,
-        usage: ifKnown(node, usage),
-        to,
-        rest,
-        begun: begun ? undefined : false,
-      } as const;
-      return stateAnswer(id, await submit(command, idempotencyKey));
-    },
   }),
   route({
     method: 'POST',
@@ -287,9 +239,6 @@ export const taskRoutes = (node: NodeService): Route[] => [
 ];
 
 const isBetween = (ts: number, since: number, until: number): boolean => since <= ts && ts < until;
-
-/** Drops a part of a report that the state version doesn't know: a refusal would make the worker drop all of it. */
-const ifKnown = <T>(node: NodeService, part: T, since = 3): T | undefined => (node.state().version < since ? undefined : part);
 
 /** A repeat renews the lease too, because its agent counts from then. Its output was taken the first time. */
 function renewedAnswer(

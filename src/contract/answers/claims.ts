@@ -35,7 +35,9 @@ export const claimedAnswer = named(
   }),
 );
 
-export const claimAnswer = listOf(claimedAnswer);
+export const claimAnswer = listOf(claimedAnswer).extend({
+  leasedAfterMs: ms.optional().describe('with `start: false`: the leases began at least this long after the claim had arrived'),
+});
 
 const news = z.object({
   began: z.string().optional().describe('the first task that the agent began after that index, if this node still has the event'),

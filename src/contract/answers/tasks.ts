@@ -154,6 +154,10 @@ export const comparedAnswer = listOf(
     z.object({ id: text, known: z.enum(['same', 'other']).optional().describe('the task that has this id; absent if the id is free') }),
   ]),
 );
+export const reportedAnswer = listOf(z.union([taskChangeAnswer, refusalAnswer])).describe('one item for each task, in the same order');
+export const resultsAnswer = listOf(
+  z.union([taskAnswer, refusalAnswer, z.object({ id: text }).describe('it has not succeeded, has left the state, or did not fit')]),
+).describe('one item for each task, in the same order');
 export const purgedAnswer = z.object({ purged: z.int() });
 export const taskHeartbeatAnswer = z.object({
   leaseMs: ms,

@@ -99,6 +99,10 @@ export const claimBody = z.strictObject({
   waitMs: z.number().int().min(0).max(30_000).default(0),
   types: tags.optional().describe('all types if it is absent, and none if it is empty'),
   task: taskName.optional().describe('takes this very task, at once or not at all'),
+  start: z
+    .boolean()
+    .default(true)
+    .describe("false: a task's attempt counts only from its first heartbeat, which a quick task doesn't need"),
 });
 
 export const holdingsQuery = z.strictObject({

@@ -123,7 +123,9 @@ export const taskBody = z.strictObject({
 } satisfies Record<ClientOption, z.ZodType> & z.ZodRawShape);
 
 const checkedTask = taskBody.refine(hasKeyIfInOrder, { path: ['inOrder'], error: inOrderRule });
-export const taskListBody = z.array(checkedTask).max(1000);
+/** Limit of the tasks in one request. */
+const maxListed = 1000;
+export const taskListBody = z.array(checkedTask).max(maxListed);
 export const tasksBody = z.union([taskListBody, checkedTask]);
 export const submitQuery = z.strictObject({ wait: duration.optional().describe('how long to wait while the queue has no room') });
 
@@ -199,6 +201,11 @@ export const releaseBody = z.strictObject({
       "the agent can't work: the release costs nothing, and it and its account get no task for `forMs`, or else for a growing time",
     ),
 });
+
+/** Each item is the body for one task, with its id. */
+export const completionsBody = z.array(completeBody.extend(taskParams.shape)).max(maxListed);
+export const releasesBody = z.array(releaseBody.extend(taskParams.shape)).max(maxListed);
+export const taskIdsBody = z.array(taskParams).max(maxListed);
 
 export const taskHeartbeatBody = z
   .strictObject({

@@ -355,6 +355,24 @@ describe('end to end: two cells that ask for tokens', function () {
     expect(await ask(0, 'POST /v1/txn', { changes })).to.include({ status: 421 });
   });
 
+  it('split a list of reports, and one of results, among the cells of its tasks', async () => {
+    const ids = [0, 1].map((cell) => inCell('listed', cell));
+    const reports = [];
+    for (const [cell, id] of ids.entries()) {
+      await ask(0, 'POST /v1/tasks', { id, type: 'listed', leaseMs: 600_000 });
+      const { generation } = (await ask(cell, `PUT /v1/agents/lister-${cell}`, { capabilities: [] })).body;
+      const [claimed] = itemsOf((await ask(cell, `POST /v1/agents/lister-${cell}/claims`, { generation, task: id })).body);
+      reports.unshift({ id, fence: claimed?.['fence'], result: cell });
+    }
+
+    const completed = await ask(0, 'POST /v1/tasks/complete', reports);
+    const read = await ask(1, 'POST /v1/tasks/results', [{ id: ids[0] }, { id: ids[1] }]);
+
+    expect(itemsOf(completed.body).map(({ id, state }) => [id, state])).to.deep.equal(reports.map(({ id }) => [id, 'succeeded']));
+    expect(itemsOf(read.body).map(({ result }) => result)).to.deep.equal([0, 1]);
+    for (const cell of [0, 1]) await ask(0, `DELETE /v1/agents/lister-${cell}`);
+  });
+
   it('pass on a file in both directions, and add up the figures of both histories', async () => {
     const ids = [0, 1].map((cell) => inCell('filed', cell));
     for (const id of ids) await ask(0, 'POST /v1/tasks', { id, type: 'filed', leaseMs: 600_000 });
