@@ -17,7 +17,7 @@ from ._definitions import TaskDefinition, _Payload, _Returned
 from ._encoding import _path
 from ._locks import HeldLock, _AsyncLockBlock, _LockBlock
 from ._records import Record
-from ._timing import _POLL, _now
+from ._timing import _now
 from ._typed_records import KeyRecord, KeyUpdate, LockRecord, TaskUpdate
 from ._typed_tasks import AsyncTypedTasks
 from ._watches import _event_watch, _family_watch, _key_watch, _Listener, _lock_watch, _prefix_watch
@@ -76,6 +76,8 @@ class AsyncClient:
         self._threads = ThreadPoolExecutor(256, "quorate")
 
     request = _twin(Client.request)
+    _submit = _twin(Client._submit)
+    _poll = _twin(Client._poll)
     submit = _twin(Client.submit)
     submit_all = _twin(Client.submit_all)
     tasks = _iterating_twin(Client.tasks)
@@ -154,7 +156,7 @@ class AsyncClient:
     async def wait(self, id: str, timeout: float = math.inf) -> Record:
         """Returns the task when it has ended, in whatever state. Raises TimeoutError after `timeout` seconds."""
         end = _now() + timeout
-        while not _has_ended(task := await self.task(id, wait=min(_POLL, end - _now())), end):
+        while not _has_ended(task := await self._poll(id, end), end):
             pass
         return task
 

@@ -16,12 +16,15 @@ from itertools import accumulate
 from typing import Any, Callable, Literal, TypeVar, overload
 from urllib.parse import quote
 
+from ._bulk import _BulkSubmission
 from ._definitions import TaskDefinition, _Payload, _Returned, _submission_of
-from ._encoding import _MAX_BODY_BYTES, _json_text, _path, _target
+from ._encoding import _MAX_BODY_BYTES, _MAX_LISTED, _json_body, _json_text, _path, _target
 from ._errors import QuorateError, _is_absence
+from ._joined_submissions import _JoinedSubmissions
 from ._keys import KeyChange, _body_of_change
 from ._locks import HeldLock, _condition_of, _lock_path, _LockBlock
 from ._nodes import _Nodes
+from ._read_ahead import _ReadAhead
 from ._records import Record, _camel, _fields
 from ._timing import _ANSWER, _POLL, _now, _pause
 from ._typed_records import (
@@ -41,12 +44,6 @@ from ._votes import _Vote
 from ._watches import _event_watch, _family_watch, _key_watch, _Listener, _lock_watch, _prefix_watch
 
 _FINAL = ("succeeded", "dead", "cancelled", "expired")
-# Codes of a task in a bulk submission that say nothing about the task itself, with their statuses.
-_TEMPORARY = {
-    "overloaded": 429,
-    **dict.fromkeys(("no_quorum", "no_leader", "unavailable", "raft_divergence"), 503),
-    **dict.fromkeys(("outcome_unknown", "timeout", "aborted", "session_expired", "internal"), 504),
-}
 _RERUN_FIELDS = (
     *("type", "payload", "requires", "swarm", "queue", "priority", "maxAttempts", "leaseMs", "backoff", "title", "key"),
     *("attemptTimeoutMs", "labels", "after", "afterFailure", "approval", "inOrder", "correlation", "baggage", "budget"),
@@ -81,6 +78,8 @@ class Client:
     ) -> None:
         self._nodes = _Nodes(endpoints, token, tls, context, learn_voters)
         self._timeout = timeout
+        self._submissions = _JoinedSubmissions(self._nodes, self._repeat)
+        self._read_ahead = _ReadAhead(self._nodes)
 
     def request(self, method: str, path: str, body: Any = None, *, wait: float = 0, **query: Any) -> Record:
         """Any request of /openapi.json that answers with JSON. `wait` is the parameter of that name."""
@@ -109,12 +108,17 @@ class Client:
 
     def submit(self, type: str, payload: Any = None, **fields: Any) -> Record:
         """Returns `id` and `state`. Takes the fields of POST /v1/tasks, such as requires, to and max_attempts."""
-        return self.request("POST", "/v1/tasks", _fields(type=type, payload=payload, **fields))
+        return self._submit(_fields(type=type, payload=payload, **fields))
+
+    def _submit(self, body: dict[str, Any]) -> Record:
+        task = self._submissions.submit(body)
+        self._read_ahead.on_submitted([task["id"]])
+        return task
 
     def submit_all(
         self, tasks: Iterable[dict[str, Any]], *, idempotency_key: str | None = None, resume: QuorateError | None = None
     ) -> list[Record]:
-        """Submits up to 1000 tasks at once. A refused one has a `code` in the answer, and no `state`.
+        """Submits any number of tasks in few requests. A refused one has a `code` in the answer, and no `state`.
 
         After the error `outcome_unknown`, any of them may exist. The same call with that error as `resume` submits the
         rest. It raises `outcome_unknown` again rather than call a task refused that the first call may still create.
@@ -123,35 +127,13 @@ class Client:
         if resume is not None and not (body and "idempotencyKey" in resume.data):
             raise ValueError("resume needs an error of submit_all, and the same tasks; an iterator may be used up")
         key = resume.data["idempotencyKey"] if resume else idempotency_key or uuid.uuid4().hex
-        items: list[Record] = []
-        is_unsure = resume is not None and resume.data.get("isUnsure", True)
-        is_ordered = any(task.get("inOrder") for task in body)
-
-        def ask(timeout: float, key: str) -> None:
-            nonlocal is_unsure
-            try:
-                # With too little time, a last try would put a clear answer in doubt.
-                answers = self._nodes.ask("POST", "/v1/tasks", body, _ANSWER if items else timeout, key)["items"]
-                items[:] = [Record(old if "state" in old else new) for old, new in zip(items or answers, answers)]
-                worst = max(items, key=_status_of, default=Record())
-                # A queue may have taken a later task. A repeat would hide that it has overtaken those before it.
-                if _status_of(worst) > (429 if is_ordered and not is_unsure else 0):
-                    raise QuorateError(worst.code, worst.detail, _status_of(worst))
-            except QuorateError as error:
-                is_unsure |= error._is_unsure
-                # A full queue asks for a pause that is longer than the whole call may take.
-                if error.status == 429 and not is_ordered:
-                    error.data["retryAfter"] = min(error.data.get("retryAfter", 2), 2)
-                raise
-
-        try:
-            self._repeat(ask, key, True)
-        except QuorateError as error:
-            error.data.update(idempotencyKey=key, isUnsure=is_unsure)
-            if is_unsure and (items or error.is_temporary):
-                raise QuorateError("outcome_unknown", error.detail, error.status, error.data) from error
-            if not items:
-                raise
+        # A queue may have taken a later task. A repeat would hide that it has overtaken those before it.
+        waits_for_room = not any(task.get("inOrder") for task in body)
+        bulk = _BulkSubmission(self._nodes, self._repeat, [_json_body(task) for task in body], key, waits_for_room)
+        if resume is not None:
+            bulk.resume(resume)
+        items = bulk.run()
+        self._read_ahead.on_submitted(item["id"] for item in items if "state" in item)
         return items
 
     @overload
@@ -192,9 +174,12 @@ class Client:
     def wait(self, id: str, timeout: float = math.inf) -> Record:
         """Returns the task when it has ended, in whatever state. Raises TimeoutError after `timeout` seconds."""
         end = _now() + timeout
-        while not _has_ended(task := self.task(id, wait=min(_POLL, end - _now())), end):
+        while not _has_ended(task := self._poll(id, end), end):
             pass
         return task
+
+    def _poll(self, id: str, end: float) -> Record:
+        return self._read_ahead.take(id) or self.task(id, wait=min(_POLL, end - _now()))
 
     def output(self, id: str, *, attempt: int | None = None, attempt_fence: int | None = None) -> Record:
         """Returns the `text` of an attempt, by default the newest. If a part is not kept, `earlier` has the rest.
@@ -400,7 +385,7 @@ class Client:
             body["budget"] = batch_budget
         sent = 0
         while True:
-            fitting = sum(size <= _MAX_BODY_BYTES // 2 for size in accumulate(sizes[sent : sent + 1000]))
+            fitting = sum(size <= _MAX_BODY_BYTES // 2 for size in accumulate(sizes[sent : sent + _MAX_LISTED]))
             body["payloads"] = rows[sent : sent + fitting]
             try:
                 answer = self.request("POST", _path("batches", id, "/rows"), body, wait=1)
@@ -471,6 +456,8 @@ class Client:
 
     def erase(self, *ids: str) -> Record:
         """Erases up to 1000 ended tasks for good: all, or none."""
+        for id in ids:
+            self._read_ahead.forget(id)
         return self.request("POST", "/v1/history/erase", {"ids": ids})
 
     def _pages(self, path: str, **query: Any) -> Iterator[Record]:
@@ -651,10 +638,6 @@ def _queue_settings(settings: Mapping[str, Any], is_budget: bool = False) -> dic
         spelt[name]: _queue_settings(value, name == "budget") if isinstance(value, Mapping) else value
         for name, value in settings.items()
     }
-
-
-def _status_of(item: Record) -> int:
-    return _TEMPORARY.get(item.get("code", ""), 0)
 
 
 def _has_ended(task: Record, end: float, kind: str = "task") -> bool:

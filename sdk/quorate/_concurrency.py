@@ -8,6 +8,8 @@ import time
 from collections.abc import Awaitable, Coroutine
 from concurrent.futures import Future
 from contextvars import copy_context
+from functools import partial
+from queue import SimpleQueue
 from typing import Any, Callable, TypeVar
 
 from ._timing import _LOOK, _now
@@ -58,6 +60,45 @@ def _start(job: Callable[..., object], *args: Any) -> threading.Thread:
     thread = threading.Thread(target=copy_context().run, args=(job, *args), name="quorate", daemon=True)
     thread.start()
     return thread
+
+
+class _Threads:
+    """Threads that last. A job never waits: it gets a new thread if none is idle."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        # None ends a thread.
+        self._jobs: SimpleQueue[Callable[[], object] | None] = SimpleQueue()
+        self._idle = 0
+        self._is_closed = False
+
+    def start(self, job: Callable[..., object], *args: Any) -> None:
+        with self._lock:
+            if self._idle > 0:
+                self._idle -= 1
+                self._jobs.put(partial(job, *args))
+                return
+        _start(self._serve, [partial(job, *args)])
+
+    def close(self) -> None:
+        """Each thread ends after its job."""
+        with self._lock:
+            self._is_closed = True
+            for _ in range(self._idle):
+                self._jobs.put(None)
+            self._idle = 0
+
+    def _serve(self, first: list[Callable[[], object]]) -> None:
+        """`first` is a list, because a thread keeps its arguments, and a job may hold a payload."""
+        job: Callable[[], object] | None = first.pop()
+        while job:
+            job()
+            job = None
+            with self._lock:
+                if self._is_closed:
+                    return
+                self._idle += 1
+            job = self._jobs.get()
 
 
 def _in_thread(job: Callable[..., _Result], *args: Any) -> Awaitable[_Result]:

@@ -62,7 +62,9 @@ class Context:
         self._hold_ms = hold_ms
         # True if the node is crowded, and no one follows the output.
         self._is_unhurried = False
-        self._lease_ends, self._renewed, self._must_renew = _now() + self._safe, 0.0, False
+        self._lease_ends, self._renewed, self._must_renew = _now() + self._safe, -math.inf, False
+        # True once the log has the attempt as running, so that a crash counts.
+        self._has_started = False
         # When the lease of the running handler was last checked, and when its process woke from a long pause.
         self._looked: float | None = None
         self._woke: float | None = None
@@ -269,6 +271,15 @@ class Context:
         if is_first and why != "paused":
             self._on_stop()
 
+    def _on_receipt(self, leased: float) -> None:
+        """The cluster has confirmed the lease after this time. Until a renewal is due, the handler needs none."""
+        # Only a renewal brings the long lease of a patient agent.
+        if self._hold_ms or self._task["mustBegin"]:
+            return
+        self._renewed = leased
+        if not self._is_due():
+            self._lease_ends = leased + self._certain_for(self._task["leaseMs"])
+
     def _renew(self, nodes: _Nodes) -> bool:
         """Returns False if it has to be tried again. Each renewal repeats the progress, for a new leader."""
         with self._lock:
@@ -294,6 +305,7 @@ class Context:
         with self._lock:
             if _now() < sent + self._safe / 2:
                 self._woke = None
+        self._has_started = True
         self._is_unhurried = answer.get("unhurried", False)
         if answer.cancel_requested:
             self._stop("cancelled")

@@ -21,6 +21,8 @@ from ._errors import QuorateError
 from ._records import _fields
 
 _MAX_BODY_BYTES = 1024 * 1024
+# The most tasks in one request.
+_MAX_LISTED = 1000
 
 
 def _path(kind: str, name: str, rest: str = "") -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import http.client
 import json
+import math
 import os
 import re
 import ssl
@@ -17,14 +18,40 @@ from urllib.parse import SplitResult
 
 from ._encoding import _json_body
 from ._errors import QuorateError
+from ._exchange import _exchange, _request_bytes, _Response
 from ._records import Record
 from ._settings import _choose_cluster, _learns_voters, _setting, _tls_of, _url_of
-from ._timing import _ANSWER
+from ._timing import _ANSWER, _now
 from ._voters import _connection_to, _Voters
 
 _LOCAL_NETWORK = "; macOS may be blocking it: allow Python in System Settings > Privacy & Security > Local Network"
-_MAX_IDLE_CONNECTIONS = 32
+# As many as an AsyncClient has threads.
+_MAX_IDLE_CONNECTIONS = 256
+# Time after which a feature that a node lacks is tried again.
+_UPGRADE_LOOK = 60.0
 _Answer = TypeVar("_Answer")
+
+
+class _NewFeature:
+    """A route, or a field of a request, that a node of the last release lacks. The nodes may be upgraded any time."""
+
+    def __init__(self, field: str | None = None) -> None:
+        self._field = field
+        self._lacks_until = -math.inf
+
+    @property
+    def is_offered(self) -> bool:
+        return _now() >= self._lacks_until
+
+    def is_refused_by(self, error: QuorateError) -> bool:
+        """If so, the feature is not offered for a while."""
+        if self._field is None:
+            is_unknown = error.code == "method_not_allowed"
+        else:
+            is_unknown = error.code == "invalid_argument" and error.data.get("path") == self._field
+        if is_unknown:
+            self._lacks_until = _now() + _UPGRADE_LOOK
+        return is_unknown
 
 
 class _Nodes:
@@ -45,7 +72,6 @@ class _Nodes:
         self._urls = list(dict.fromkeys(_url_of(text.strip()) for text in texts))
         token = token or os.environ.get("QUORATE_TOKEN") or _setting("QUORATE_TOKEN_FILE", cluster.get("tokenFile"))
         token = (token or "").strip()
-        # `http.client` would quote it in its error.
         if not re.fullmatch("[ -~]*", token):
             raise ValueError("the token must be one line of printable ASCII; check where it was copied from")
         self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
@@ -82,7 +108,8 @@ class _Nodes:
         """Asks one node. After a temporary error, the next request goes to another."""
         data = body if body is None or isinstance(body, bytes) else _json_body(body)
         url, headers = self._node(), {**self._headers, **({"Idempotency-Key": key} if key else {})}
-        answer = self._ask_at(url, method, partial(self._send, url, method, path, data, headers), timeout)
+        request = _request_bytes(url, method, path, headers, data)
+        answer = self._ask_at(url, method, partial(self._send, url, method, request), timeout)
         self._failed = set() if url in self._given else set(self._given)
         if self._voters:
             self._voters.refresh(url)
@@ -128,7 +155,8 @@ class _Nodes:
             connection.close()
             raise QuorateError("unavailable", f"no answer from {url.geturl()}: {error}") from error
         connection.close()
-        _answer_of(response, text, "unavailable")
+        refusal = _Response(response.status, {name.lower(): value for name, value in response.getheaders()}, text)
+        _answer_of(refusal, "unavailable")
         raise QuorateError("unavailable", f"{url.geturl()} answers with no stream", response.status)
 
     def _ask_at(self, url: SplitResult, method: str, send: Callable[..., _Answer], timeout: float) -> _Answer:
@@ -183,16 +211,7 @@ class _Nodes:
         if connection.sock is None:
             raise http.client.HTTPException("it has closed the connection after its proof")
 
-    def _send(
-        self,
-        url: SplitResult,
-        method: str,
-        path: str,
-        data: bytes | None,
-        headers: dict[str, str],
-        timeout: float,
-        is_new: bool,
-    ) -> Record:
+    def _send(self, url: SplitResult, method: str, request: bytes, timeout: float, is_new: bool) -> Record:
         with self._lock:
             connection = self._idle.pop() if self._idle and self._at == url and not is_new else None
         code = "unavailable"
@@ -202,9 +221,7 @@ class _Nodes:
                 self._connect(url, connection, needs_proof=url not in self._given)
             code = "unavailable" if method == "GET" else "outcome_unknown"
             connection.sock.settimeout(timeout)
-            connection.request(method, url.path.rstrip("/") + path, data, headers)
-            response = connection.getresponse()
-            text = response.read()
+            response = _exchange(connection.sock, request)
         except (OSError, http.client.HTTPException) as error:
             if connection is not None:
                 connection.close()
@@ -215,11 +232,12 @@ class _Nodes:
                 self._idle.append(connection)
             else:
                 connection.close()
-        return _answer_of(response, text, code)
+        return _answer_of(response, code)
 
 
-def _answer_of(response: http.client.HTTPResponse, text: bytes, unknown: str) -> Record:
-    if response.status == 200 and response.getheader("Content-Disposition", "").startswith("attachment"):
+def _answer_of(response: _Response, unknown: str) -> Record:
+    text = response.body
+    if response.status == 200 and response.headers.get("content-disposition", "").startswith("attachment"):
         return Record(content=text)
     try:
         answer = json.loads(text)
@@ -229,6 +247,6 @@ def _answer_of(response: http.client.HTTPResponse, text: bytes, unknown: str) ->
         raise QuorateError(unknown, f"the answer is not a node's: {response.status} {text[:80]!r}", response.status)
     if response.status < 300:
         return Record(answer)
-    after = response.getheader("Retry-After", "")
+    after = response.headers.get("retry-after", "")
     data = {**answer, "retryAfter": int(after)} if after.isdecimal() else answer
     raise QuorateError(answer["code"], answer.get("detail", ""), response.status, data)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from typing import Any
 
 from ._errors import NoResultError
@@ -21,6 +22,7 @@ class Record(dict[str, Any]):
             raise AttributeError(f"there is no field {name}, only {', '.join(self)}") from None
 
 
+@lru_cache(maxsize=1024)
 def _camel(name: str) -> str:
     return re.sub(r"(?<=[a-z])_([a-z])", lambda found: found[1].upper(), name)
 

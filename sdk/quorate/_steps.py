@@ -65,6 +65,7 @@ class _Steps:
         # Steps and checkpoints from their start to their save.
         self._open = 0
         self._checkpoints = 0
+        self.has_written = False
         # The cluster's answer to the newest save.
         self._next = "continue"
         # The failed attempts of the steps that are not saved yet.
@@ -469,6 +470,7 @@ class _Steps:
         except QuorateError as error:
             raise (Retry if _may_pass(error) else Fatal)(f"{what} can't be saved: {error.detail}") from error
         self._next = answer.next
+        self.has_written = True
         if answer.next == "cancel":
             ctx._stop("cancelled")
         return answer

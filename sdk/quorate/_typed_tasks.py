@@ -26,7 +26,7 @@ class TypedTasks(Generic[_Payload, _Returned]):
 
     def submit(self, payload: _Payload, **fields: Any) -> Record:
         """Like Client.submit. `fields` replace the defaults of the definition."""
-        return self._client.request("POST", "/v1/tasks", _checked_body(self._definition, payload, fields))
+        return self._client._submit(_checked_body(self._definition, payload, fields))
 
     def result(self, id: str, timeout: float = math.inf) -> _Returned:
         """Waits for the task's result. Raises TaskFailedError if the task doesn't succeed."""
@@ -45,7 +45,7 @@ class AsyncTypedTasks(Generic[_Payload, _Returned]):
         self._definition = definition
 
     async def submit(self, payload: _Payload, **fields: Any) -> Record:
-        return await self._client.request("POST", "/v1/tasks", _checked_body(self._definition, payload, fields))
+        return await self._client._submit(_checked_body(self._definition, payload, fields))
 
     async def result(self, id: str, timeout: float = math.inf) -> _Returned:
         return _result_of(self._definition, await self._client.wait(id, timeout))

@@ -14,7 +14,6 @@ import ssl
 import threading
 import time
 import uuid
-from collections import deque
 from collections.abc import Awaitable, Iterator, Mapping, Sequence
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 from contextvars import copy_context
@@ -27,19 +26,24 @@ from ._agent_values import _AgentValues
 from ._concurrency import _for_caller, _start, _without_exit
 from ._context import AsyncContext, Context
 from ._definitions import Task, TaskDefinition, _Payload, _Returned
-from ._encoding import _path, _text
+from ._encoding import _path
 from ._errors import Paused, QuorateError
 from ._handlers import Handler, _until_stopped, _with_checked_payload, _with_definition
 from ._messages import _MessageReader
-from ._nodes import _Nodes
+from ._nodes import _NewFeature, _Nodes
 from ._patience import _TTL_MS, _hold_ms_of
+from ._prefetch import _MAX_AHEAD
 from ._records import Record, _fields
 from ._reports import _log, _logged_report_of
-from ._timing import _ANSWER, _LOOK, _MIN_PAUSE, _PATIENCE, _POLL, _REPORT, _now, _pause
+from ._runner import _Report, _Runner
+from ._timing import _ANSWER, _LOOK, _MIN_PAUSE, _POLL, _now, _now_with_sleep, _pause
 from ._typed_records import Message
 
 _BUILT_IN_CAPABILITIES = ("quorate.steps", "quorate.prompts", "quorate.fields", "quorate.no-broadcasts")
 _MAX_CAPABILITIES = 64
+_MAX_CLAIMED = 256
+# The pause in which quick tasks gather for the next claim, as a multiple of a receipt's time, and at most in seconds.
+_GATHER_RECEIPTS, _MAX_GATHER = 3, 0.02
 # Time for which a worker that stops waits for the cluster to take its tasks back.
 _LEAVE = 4.0
 # Time in which one signal may arrive twice: from the terminal, and passed on by a program that has started this one.
@@ -57,9 +61,9 @@ _TypedHandler = Union[
 class Worker:
     """Registers an agent, claims tasks for its handlers and reports their results.
 
-    Each handler runs in a thread of its own, and another one renews its lease. A task may run again, for example after
-    a crash, but only one attempt can complete it. `registration` takes the other fields of PUT /v1/agents/{id}, such as
-    account, queues, swarms and ttl_ms. The worker logs to the logger `quorate`.
+    Handlers run in threads that the worker keeps, and other threads renew their leases. A task may run again, for
+    example after a crash, but only one attempt can complete it. `registration` takes the other fields of
+    PUT /v1/agents/{id}, such as account, queues, swarms and ttl_ms. The worker logs to the logger `quorate`.
 
     `patience` is the longest outage that running handlers outlast, in seconds. The tasks of a lost worker move only a
     little after that time. Without it, handlers outlast about 5 s. A ttl_ms, or a task's own shorter lease, wins.
@@ -82,11 +86,11 @@ class Worker:
     ) -> None:
         self.name = name or f"python-{re.sub(r'[^A-Za-z0-9-]', '', socket.gethostname())[:64]}-{os.getpid()}"
         self._nodes = _Nodes(endpoints, token, tls, context, learn_voters)
-        self._concurrency = concurrency
         # An agent with all the capabilities that it may have does without the built-in ones.
         if isinstance(capabilities, (list, tuple)) and len(capabilities) < _MAX_CAPABILITIES:
             capabilities = list(dict.fromkeys([*capabilities, *_BUILT_IN_CAPABILITIES]))[:_MAX_CAPABILITIES]
         self._registration = _fields(capabilities=capabilities, concurrency=concurrency, **registration)
+        self._registration.setdefault("ahead", _MAX_AHEAD)
         self._registration.update(_fields(labels=None if labels is None else dict(labels)))
         self._registration.update(_fields(hold_ms=_hold_ms_of(patience, self._registration)))
         self._handlers: dict[str, Handler] = {}
@@ -94,11 +98,9 @@ class Worker:
         self._messages = _MessageReader(self._nodes, self.name, lambda: self._is_stopping)
         self._values = _AgentValues()
         self._generation, self._interval = 0, 1.0
-        # By fence, because a task may come again while its earlier attempt is still ending.
-        self._held: dict[int, Context] = {}
-        # The last attempts whose end no node has confirmed. They have begun, so they are no strays.
-        self._unconfirmed: deque[int] = deque(maxlen=concurrency + 1024)
-        self._slot_is_free, self._must_beat = threading.Event(), threading.Event()
+        self._runner = _Runner(self._nodes, concurrency, self._handle)
+        self._unstarted_claims = _NewFeature("start")
+        self._must_beat = threading.Event()
         self._has_run = self._is_stopping = self._is_drained = self._has_ended = False
         self._drain_ends = self._grace_ends = self._signalled = math.inf
         self._error: Exception | None = None
@@ -164,6 +166,7 @@ class Worker:
     def stop(self) -> None:
         """Makes `run` return. Any thread and any handler may call it."""
         self._is_stopping = True
+        self._runner.may_begin = False
 
     @contextlib.contextmanager
     def _signals(self) -> Iterator[None]:
@@ -201,14 +204,14 @@ class Worker:
         if self._generation == 0:
             return
         loops: list[Callable[[], None]] = [self._beat, partial(self._values.keep_sending, self._send_values)]
-        loops += [self._claim] if self._handlers else []
+        loops += [self._claim, self._runner.keep_watch, self._runner.reporter.keep_sending] if self._handlers else []
         loops += [partial(self._messages.read, self._handle_message)] if self._message_handler else []
         for loop in loops:
             _start(self._guarded, loop)
         try:
             while not self._is_stopping:
                 if _now() >= self._drain_ends:
-                    self._stop_tasks("released")
+                    self._runner.stop_all("released")
                 time.sleep(_LOOK)
         finally:
             self._leave(0 if self._error else grace)
@@ -220,28 +223,28 @@ class Worker:
             loop()
         except Exception as error:
             if not self._is_stopping:
-                self._error, self._is_stopping = error, True
-
-    @property
-    def _patience_ends(self) -> float:
-        return self._grace_ends + 1
+                self._error = error
+                self.stop()
 
     def _leave(self, grace: float) -> None:
-        self._is_stopping = True
+        runner = self._runner
+        self.stop()
         self._grace_ends = min(self._grace_ends, _now() + grace)
         self._try("POST", "/drain", {"generation": self._generation})
-        while (self._held or self._messages.is_handling) and (looked := _now()) < self._grace_ends:
+        while (runner.held or self._messages.is_handling) and (looked := _now()) < self._grace_ends:
             time.sleep(_LOOK)
             if _now() - looked >= _MIN_PAUSE:
                 self._grace_ends += _now() - looked
-        self._stop_tasks("released")
+        runner.patience_ends = self._grace_ends + 1
+        runner.stop_all("released")
         # A task that is still held when the agent is removed loses an attempt.
-        while _now() < self._patience_ends + _LEAVE and not all(ctx._is_reported for ctx in list(self._held.values())):
+        while runner.held and _now() < runner.patience_ends + _LEAVE:
             time.sleep(_LOOK)
-        for ctx in list(self._held.values()):
-            if ctx._has_returned and not ctx._is_reported:
+        for ctx in list(runner.held.values()):
+            if ctx._has_returned:
                 _log.warning("no node has confirmed the end of task %s, so it may run again", ctx._task.id)
         self._has_ended = True
+        runner.end()
         self._values.end()
         self._must_beat.set()
         # Requeues what is still held. If no node takes this, the cluster marks the agent down after its ttl.
@@ -251,10 +254,6 @@ class Worker:
     def _try(self, method: str, rest: str, body: Any = None) -> None:
         with contextlib.suppress(QuorateError):
             self._nodes.ask(method, _path("agents", self.name, rest), body, 1.0)
-
-    def _stop_tasks(self, why: str) -> None:
-        for ctx in list(self._held.values()):
-            ctx._stop(why)
 
     def _insist(self, method: str, rest: str, body: Any, timeout: float) -> Record | None:
         """Repeats a request of the agent, with one key, until it is accepted or refused. None if the worker stops."""
@@ -289,7 +288,7 @@ class Worker:
             self._must_beat.clear()
             if self._has_ended:
                 return
-            load = len(self._held) / self._concurrency
+            load = self._runner.load
             status = "draining" if self._is_stopping or self._is_drained else "busy" if load >= 1 else "available"
             body = {"generation": self._generation, "status": status, "load": load}
             pause = self._interval / 2
@@ -299,7 +298,7 @@ class Worker:
                 if error.is_temporary:
                     pause = min(pause, 0.25)
                     continue
-                self._stop_tasks("lost")
+                self._runner.stop_all("lost")
                 if not _is_forgotten(error):
                     raise
                 self._register_again()
@@ -321,10 +320,11 @@ class Worker:
         self._values.compare(answer.get("values", {}))
         # Some attempt of these tasks was cancelled. A renewal says whether it is this one.
         cancelled = {command["taskId"] for command in answer.commands if command["type"] == "cancel"}
-        for ctx in list(self._held.values()):
+        for ctx in list(self._runner.held.values()):
             ctx._must_renew |= ctx._task.id in cancelled
         if "drain" in answer:
             self._is_drained, self._drain_ends = True, _now() + answer.drain.get("withinMs", math.inf) / 1000
+            self._runner.may_begin = False
 
     def _claim(self) -> None:
         looked = _now()
@@ -332,31 +332,47 @@ class Worker:
             if _now() - looked >= _POLL:
                 self._release_strays()
                 looked = _now()
-            self._slot_is_free.clear()
-            room, generation = self._concurrency - len(self._held), self._generation
+            self._runner.has_room.clear()
+            room = self._runner.room(may_prefetch=self._unstarted_claims.is_offered)
             if room <= 0:
-                self._slot_is_free.wait(1.0)
+                self._runner.has_room.wait(1.0)
                 continue
-            types = None if "*" in self._handlers else list(self._handlers)
-            body = _fields(generation=generation, max=min(room, 256), wait_ms=int(1000 * _POLL), types=types)
             try:
-                answer = self._insist("POST", "/claims", body, _POLL + _ANSWER)
+                self._claim_up_to(min(room, _MAX_CLAIMED))
             except QuorateError as error:
-                if not _is_forgotten(error):
+                if _is_forgotten(error):
+                    self._must_beat.set()
+                    time.sleep(0.25)
+                elif not self._unstarted_claims.is_refused_by(error):
                     raise
-                self._must_beat.set()
-                time.sleep(0.25)
-                continue
-            for claimed in answer["items"] if answer else ():
-                if claimed["fence"] not in self._held:
-                    ttl = self._registration.get("ttlMs", _TTL_MS) / 1000
-                    hold_ms = self._registration.get("holdMs")
-                    ctx = self._held[claimed["fence"]] = Context(claimed, ttl, self._nodes, hold_ms)
-                    _start(self._hold, ctx)
+
+    def _claim_up_to(self, count: int) -> None:
+        """The node answers once the log has the receipt of the tasks."""
+        types = None if "*" in self._handlers else list(self._handlers)
+        start = False if self._unstarted_claims.is_offered else None
+        body = _fields(generation=self._generation, max=count, wait_ms=int(1000 * _POLL), types=types, start=start)
+        sent = _now_with_sleep()
+        answer = self._insist("POST", "/claims", body, _POLL + _ANSWER)
+        if answer is None:
+            return
+        took = _now_with_sleep() - sent
+        leased_after = answer.get("leasedAfterMs", -math.inf) / 1000
+        # A tenth less, because the node's clock may be faster.
+        leased = _now() - max(took - 0.9 * leased_after, 0)
+        ttl = self._registration.get("ttlMs", _TTL_MS) / 1000
+        new = [task for task in answer["items"] if task["fence"] not in self._runner.held]
+        claimed = [Context(task, ttl, self._nodes, self._registration.get("holdMs")) for task in new]
+        for ctx in claimed:
+            ctx._on_receipt(leased)
+        self._runner.take(claimed)
+        # Quick tasks keep coming, a few at a time. Each claim costs three commits, however few it brings.
+        if 1 < len(claimed) < count and count > self._registration["concurrency"]:
+            time.sleep(min(_GATHER_RECEIPTS * max(took - leased_after, 0), _MAX_GATHER))
 
     def _release_strays(self) -> None:
         """Returns the tasks of claims whose answer was lost with a node. They would take up slots for a whole lease."""
-        known, query = {*list(self._held), *self._unconfirmed.copy()}, {"consistency": "local"}
+        known = {*list(self._runner.held), *self._runner.reporter.unconfirmed.copy()}
+        query = {"consistency": "local"}
         with contextlib.suppress(QuorateError):
             while True:
                 page = self._nodes.ask("GET", _path("agents", self.name, f"/tasks?{urlencode(query)}"))
@@ -368,58 +384,7 @@ class Worker:
                     return
                 query["cursor"] = page.cursor
 
-    def _hold(self, ctx: Context) -> None:
-        """Renews the lease while the handler runs, and reports the end."""
-        outcome: list[tuple[str, dict[str, Any]]] = []
-        handler = None
-
-        def handle() -> None:
-            outcome.append(self._handle(ctx))
-            ctx._steps.end_replay()
-            while ctx._steps.is_finishing and not ctx.cancelled:
-                time.sleep(_LOOK)
-            ctx._has_returned = True
-
-        try:
-            if self._is_stopping:
-                ctx._stop("released")
-            # The answer to the claim may be so late that another agent has the task by now.
-            while not ctx.cancelled and not ctx._renew(self._nodes):
-                time.sleep(_LOOK)
-            if not ctx.cancelled:
-                ctx._looked = _now()
-                handler = _start(handle)
-                while handler.is_alive() and not ctx.cancelled:
-                    if ctx._is_due():
-                        ctx._renew(self._nodes)
-                    handler.join(_LOOK)
-                end = _now() + _PATIENCE
-                while handler.is_alive() and _now() < min(end, self._patience_ends):
-                    # Otherwise the key of a cancelled task would go to the next one while its handler runs.
-                    if ctx._why in ("cancelled", "paused") and ctx._is_due():
-                        ctx._renew(self._nodes)
-                    handler.join(_LOOK)
-            if ctx._has_outcome:
-                verb, body = ctx._steps.report or outcome[0]
-            elif ctx._why == "cancelled":
-                verb, body = "fail", {"error": "cancelled", "retryable": False}
-            elif ctx._why == "timed out":
-                verb, body = "fail", {"error": "the attempt timed out"}
-            else:
-                verb, body = "release", {"begun": handler is not None}
-            if ctx._hold_ms:
-                ctx._outlast_outage(self._nodes, lambda: self._has_ended)
-            ctx._send_last_output(self._nodes)
-            self._report(ctx, verb, body)
-        finally:
-            ctx._is_reported = True
-            ctx._steps.close()
-            if handler is not None and handler.is_alive():
-                _log.warning("the handler of task %s ignores ctx.cancelled, and loses its slot", ctx._task.id)
-            del self._held[ctx.fence]
-            self._slot_is_free.set()
-
-    def _handle(self, ctx: Context) -> tuple[str, dict[str, Any]]:
+    def _handle(self, ctx: Context) -> _Report:
         # A copy, because the handler may change it.
         task = Record(ctx._task)
         try:
@@ -452,39 +417,6 @@ class Worker:
 
     def _await(self, coroutine: Any) -> Any:
         return asyncio.run(coroutine)
-
-    def _report(self, ctx: Context, verb: str, body: dict[str, Any]) -> None:
-        path, key = _path("tasks", ctx._task.id, f"/{verb}"), uuid.uuid4().hex
-        body = {"fence": ctx.fence, **body, **_fields(usage=ctx._news.get("usage"))}
-        failing_since = _now()
-        failures = 0
-        while not self._has_ended:
-            try:
-                self._nodes.ask("POST", path, body, _ANSWER, key)
-                return
-            except QuorateError as error:
-                if verb == "complete" and error.status in (400, 413) and not error.is_temporary:
-                    return self._refuse(ctx, f"the result was rejected: {error.detail}")
-                if verb == "wait" and error.code in ("invalid_argument", "step_conflict"):
-                    return self._refuse(ctx, f"step {body['name']} can't be saved: {error.detail}")
-                # After an outage of any length, the cluster may still hold the task for this worker.
-                if ctx._hold_ms or error.status != 500:
-                    failing_since = _now()
-                if not error.is_temporary or _now() >= failing_since + max(_REPORT, ctx._lease):
-                    _log.warning("attempt %d of task %s doesn't count: %s", ctx.attempt, ctx._task.id, error)
-                    self._unconfirmed.append(ctx.fence)
-                    return
-            except Exception as error:
-                return self._refuse(ctx, f"the result is not JSON: {error}")
-            failures += 1
-            time.sleep(_pause(failures))
-            # A node whose disk is full takes no result, but keeps the task for this agent.
-            if ctx._has_outcome and ctx._is_due():
-                ctx._renew(self._nodes)
-
-    def _refuse(self, ctx: Context, why: str) -> None:
-        """Other agents would run the task again, and their results would be refused too."""
-        self._report(ctx, "fail", {"error": _text(why, 4096), "retryable": False})
 
 
 class AsyncWorker(Worker):

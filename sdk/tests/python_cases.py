@@ -188,8 +188,7 @@ def test_a_proxy_that_has_no_node_neither_ends_a_worker_nor_rejects_a_result():
 
     def answer_once(method, path, *rest):
         if answer := answers.pop(path[path.rindex("/") :], None):
-            response = types.SimpleNamespace(status=answer[0], getheader=lambda name, default: default)
-            return quorate._answer_of(response, answer[1], "outcome_unknown")
+            return quorate._answer_of(quorate._Response(answer[0], {}, answer[1]), "outcome_unknown")
         return ask(method, path, *rest)
 
     worker._nodes.ask = answer_once
@@ -210,8 +209,8 @@ def test_forked_processes_do_not_share_a_connection():
 
 def test_a_result_within_the_grace_counts_although_a_renewal_hangs():
     worker, hangs, is_over = Worker(name="graced"), threading.Event(), threading.Event()
-    stop_tasks = worker._stop_tasks
-    worker._stop_tasks = lambda why: (stop_tasks(why), is_over.set())
+    stop_all = worker._runner.stop_all
+    worker._runner.stop_all = lambda why: (stop_all(why), is_over.set())
 
     @worker.on("graced")
     def handle(task, ctx):
@@ -222,7 +221,7 @@ def test_a_result_within_the_grace_counts_although_a_renewal_hangs():
 
     task = client.submit("graced").id
     with running(worker, 0.2):
-        until(lambda: any(ctx._has_returned for ctx in list(worker._held.values())))
+        until(lambda: any(ctx._has_returned for ctx in list(worker._runner.held.values())))
     equal(client.task(task).get("result"), "paid")
 
 
@@ -389,9 +388,9 @@ def test_a_task_whose_result_no_node_took_is_not_returned_as_untouched():
     worker._nodes.ask = refuse_results
     with running(worker):
         id = client.submit("unheard", lease_ms=600_000).id
-        until(lambda: runs and not worker._held)
+        until(lambda: runs and not worker._runner.held)
         worker._release_strays()
-        equal((client.task(id).state, runs), ("running", [id]))
+        equal((client.task(id).state, runs), ("assigned", [id]))
 
 
 def test_a_bulk_submission_waits_for_room_in_its_queue():
@@ -565,6 +564,7 @@ def test_a_frozen_worker_completes_nothing_and_SIGTERM_returns_its_task():
             no_pause = {"baseMs": 0, "factor": 1, "maxMs": 0}
             short = client.submit("frozen", lease_ms=1000, max_attempts=20, backoff=no_pause).id
             attempt = int(process.stdout.readline().split()[1])
+            until(lambda: client.task(short).state == "running")
             process.send_signal(signal.SIGSTOP)
             lost = until(lambda: (found := client.task(short)).state == "pending" and found)
             equal(lost.history[-1]["reason"], "lease_expired")
@@ -582,12 +582,9 @@ def test_a_frozen_worker_completes_nothing_and_SIGTERM_returns_its_task():
 
 
 def test_a_task_whose_handler_blocks_loses_no_attempt_when_the_worker_stops_and_its_release_is_slow():
-    class SlowWorker(Worker):
-        def _report(self, *report):
-            time.sleep(1.1)
-            super()._report(*report)
-
-    worker, begun = SlowWorker(name="deaf"), []
+    worker, begun = Worker(name="deaf"), []
+    report = worker._runner.reporter.report
+    worker._runner.reporter.report = lambda *args: time.sleep(1.1) or report(*args)
     worker.on("deaf")(lambda task, ctx: begun.append(ctx) or time.sleep(60))
     with running(worker, grace=0):
         task = client.submit("deaf", max_attempts=1).id

@@ -14,7 +14,15 @@ import { steady } from '../../support/processes/process-cluster.ts';
 const execute = promisify(execFile);
 /** The file of each case, by its name. */
 const files = new Map(
-  ['python_team.py', 'python_locks.py', 'python_watches.py', 'python_steps.py', 'python_outcomes.py', 'python_cases.py'].flatMap((file) => {
+  [
+    'python_team.py',
+    'python_locks.py',
+    'python_watches.py',
+    'python_steps.py',
+    'python_outcomes.py',
+    'python_many.py',
+    'python_cases.py',
+  ].flatMap((file) => {
     const path = fileURLToPath(new URL(`../../../../sdk/tests/${file}`, import.meta.url));
     return (readFileSync(path, 'utf8').match(/(?<=^def test_)\w+/gm) ?? []).map((name) => [name, path] as const);
   }),
