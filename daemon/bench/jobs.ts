@@ -137,8 +137,19 @@ async function doneBy<Address>(worker: OrderProcess<WorkerOrder<Address>, JobsDo
   return done;
 }
 
-/** Runs a Redis server with its default settings. Installs BullMQ into a temporary directory. */
-export async function withRedis(interrupt: AbortSignal, measure: (address: QueueAddress) => Promise<void>): Promise<void> {
+/** Runs a Redis server, and installs BullMQ into a temporary directory. */
+export function withRedis(interrupt: AbortSignal, measure: (address: QueueAddress) => Promise<void>): Promise<void> {
+  return withRedisServer(async (port, directory) => {
+    await mkdir(join(directory, 'client'));
+    await writeFile(join(directory, 'client', 'package.json'), '{"private":true}');
+    const install = ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--prefix', join(directory, 'client'), ...packages];
+    await promisify(execFile)('npm', install, { signal: interrupt });
+    await measure({ kind: 'bullmq', port, directory: join(directory, 'client') });
+  });
+}
+
+/** Runs a Redis server with its default settings, in a temporary directory. */
+export async function withRedisServer(measure: (port: number, directory: string) => Promise<void>): Promise<void> {
   const port = await freeRange(1);
   const { directory, remove } = benchFolder(() => void redis.kill('SIGKILL'));
   const redis = spawn('redis-server', ['--port', String(port), '--bind', '127.0.0.1', '--dir', directory], { stdio: 'ignore' });
@@ -146,11 +157,7 @@ export async function withRedis(interrupt: AbortSignal, measure: (address: Queue
     await Promise.race([once(redis, 'spawn'), once(redis, 'error').then(([error]) => Promise.reject(error))]).catch(() => {
       throw new CliError(exitCodes.usage, 'redis-server is not installed', 'install it from your distribution');
     });
-    await mkdir(join(directory, 'client'));
-    await writeFile(join(directory, 'client', 'package.json'), '{"private":true}');
-    const install = ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--prefix', join(directory, 'client'), ...packages];
-    await promisify(execFile)('npm', install, { signal: interrupt });
-    await measure({ kind: 'bullmq', port, directory: join(directory, 'client') });
+    await measure(port, directory);
   } finally {
     redis.kill();
     await exitOf(redis);

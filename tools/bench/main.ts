@@ -11,6 +11,7 @@ import { addEnginesBench } from './engines.ts';
 import { addFleetBench } from './fleet.ts';
 import { addHistoryBench } from './history.ts';
 import { addModelBench } from './model.ts';
+import { addPythonBench } from './python.ts';
 import type { CallsFlags } from './calls.ts';
 import type { StepsFlags } from './steps.ts';
 import { addUpgradeBench } from './upgrade.ts';
@@ -90,6 +91,7 @@ function createTools(main: Context): Command {
   addHistoryBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
   addEnginesBench(bench, context, isJson);
+  addPythonBench(bench, context, isJson);
   addMcpBench(bench, context, isJson);
   addModelBench(bench, context, isJson);
   addUpgradeBench(bench, context);

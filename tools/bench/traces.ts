@@ -77,7 +77,7 @@ function measure(collector: string, { jobs, sample }: TracesFlags, { executable,
 }
 
 /** Reads the metrics of all nodes. The result sums up one of them. */
-async function scrape(endpoints: readonly string[]): Promise<(name: string) => number> {
+export async function scrape(endpoints: readonly string[]): Promise<(name: string) => number> {
   const texts = await Promise.all(endpoints.map(async (endpoint) => (await fetch(`${endpoint}/metrics`)).text()));
   return (name) => texts.reduce((sum, text) => sum + Number(new RegExp(`^${name} (.*)$`, 'm').exec(text)?.[1]), 0);
 }
