@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { type TaskHandler, WorkerUnavailableError } from '../../client/index.ts';
-import type { Timers } from '../../core/clock.ts';
+import type { TimeSource } from '../../core/awake-timer.ts';
 import type { Environment } from '../../core/environment.ts';
-import { backgroundTimers } from '../../core/system-time.ts';
+import { backgroundTime } from '../../core/system-time.ts';
 
 /**
  * Runs the first inhibitor that works, until stdin ends. So no inhibitor outlives a killed worker. Desktops suspend in
@@ -21,11 +21,26 @@ const restMs = 15 * 60_000;
 const maxRestMs = 12 * 3_600_000;
 
 /** Keeps the machine from idle sleep while the handler has a task, or expects one back. */
-export function keepingAwake(handler: TaskHandler, env: Environment, timers: Pick<Timers, 'after'> = backgroundTimers): TaskHandler {
+export function keepingAwake(handler: TaskHandler, env: Environment, time: TimeSource = backgroundTime): TaskHandler {
+  /** The running tasks, and one more while `linger` is set. */
   let holds = 0;
   let inhibitor: ChildProcess | undefined;
+  /** One timer for all ended tasks, because a timer keeps its task in memory. */
+  let linger: { readonly untilMs: number; readonly cancel: () => void } | undefined;
   const release = (): void => {
     if (--holds === 0) inhibitor?.stdin?.end();
+  };
+  const releaseAfter = (ms: number): void => {
+    const untilMs = time.now() + ms;
+    const earlier = linger;
+    if (earlier !== undefined) release();
+    if (earlier !== undefined && earlier.untilMs >= untilMs) return;
+    earlier?.cancel();
+    const cancel = time.after(ms, () => {
+      linger = undefined;
+      release();
+    });
+    linger = { untilMs, cancel };
   };
   return async (task, context) => {
     if (holds++ === 0) inhibitor = inhibit(env);
@@ -36,7 +51,7 @@ export function keepingAwake(handler: TaskHandler, env: Environment, timers: Pic
       if (!context.signal.aborted) lingerMs += returnMsAfter(error);
       throw error;
     } finally {
-      timers.after(lingerMs, release);
+      releaseAfter(lingerMs);
     }
   };
 }
