@@ -1,5 +1,5 @@
 import type { Dirent } from 'node:fs';
-import { lstat, mkdir, readdir, realpath, rename } from 'node:fs/promises';
+import { lstat, mkdir, readdir, realpath, rename, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { FatalTaskError, type TaskContext } from '../../client/index.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
@@ -22,25 +22,33 @@ interface Attacher {
  * refused, the attempt fails and the folder stays, so that nothing is lost.
  */
 export async function withAttachments<T>(attacher: Attacher, run: (folder: string) => Promise<T>): Promise<T> {
-  const { context, note } = attacher;
   const folder = temporaryPath('files');
   // A command that attaches nothing needs no disk. Another one fails when it writes.
   await mkdir(folder, { mode: 0o700 }).catch(() => {});
   const [ran] = await Promise.allSettled([run(folder)]);
-  const refusals = context.signal.aborted ? [] : await attachAll(folder, attacher);
-  if (refusals.length === 0 || context.signal.aborted) await removeFolder(folder).catch(() => {});
-  else {
-    const kept = keptPath('files');
-    const place = await rename(folder, kept).then(
-      () => kept,
-      () => folder,
-    );
-    const why = `not all files are attached, so ${place} stays: ${messageOf(refusals[0])}`;
-    if (ran.status === 'fulfilled') throw isTemporary(refusals[0]) ? new Error(why) : new FatalTaskError(why);
-    note(why);
-  }
+  // Most commands leave it empty.
+  const refusal = await rmdir(folder).catch(() => attachOrKeep(folder, attacher));
+  if (refusal !== undefined && ran.status === 'fulfilled') throw refusal;
+  if (refusal !== undefined) attacher.note(refusal.message);
   if (ran.status === 'rejected') throw ran.reason;
   return ran.value;
+}
+
+/** Attaches the folder's files and removes it. If a file is refused, it keeps the folder and returns the attempt's error. */
+async function attachOrKeep(folder: string, attacher: Attacher): Promise<Error | undefined> {
+  const { signal } = attacher.context;
+  const refusals = signal.aborted ? [] : await attachAll(folder, attacher);
+  if (refusals.length === 0 || signal.aborted) {
+    await removeFolder(folder).catch(() => {});
+    return undefined;
+  }
+  const kept = keptPath('files');
+  const place = await rename(folder, kept).then(
+    () => kept,
+    () => folder,
+  );
+  const why = `not all files are attached, so ${place} stays: ${messageOf(refusals[0])}`;
+  return isTemporary(refusals[0]) ? new Error(why) : new FatalTaskError(why);
 }
 
 /** Refusals after which the other files are left alone: there may be thousands. */

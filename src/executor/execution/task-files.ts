@@ -81,6 +81,8 @@ export class TaskFiles {
   /** Reports the usage that the file has now. Returns why it was ignored, if it was. */
   readUsage(): string | undefined {
     try {
+      // Most commands report none, and an exception is dear.
+      if (lstatSync(this.#usageFile, { throwIfNoEntry: false }) === undefined) return undefined;
       const bytes = readUntrusted(dirname(this.#usageFile), basename(this.#usageFile), maxUsageBytes);
       const { data } = usageSchema.safeParse(JSON.parse(decoded(bytes)));
       if (data === undefined) return 'it must be JSON such as {"usd": 0.12}';

@@ -32,16 +32,16 @@ export const watchdogMark = leastMark - 1;
 export const marking = (mark: number): string => (process.platform === 'linux' ? `ulimit -S -m ${mark} 2>/dev/null` : ':');
 
 /**
- * A command line that runs this one with the mark, in the same process. It first waits for a line on stdin, so that it
+ * A command line that runs a script or a program with the mark, in the same process. It first waits for a line on stdin, so that it
  * never runs if the worker dies before the watchdog knows of it.
  */
-export const withMark = (mark: number, command: readonly string[]): readonly string[] => [
-  '/bin/sh',
-  '-c',
-  `${marking(mark)}; read -r quorate_go && exec "$@"`,
-  'sh',
-  ...command,
-];
+export function withMark(mark: number, command: string | readonly string[]): readonly string[] {
+  const gate = `${marking(mark)}; read -r quorate_go || exit; unset quorate_go;`;
+  // A script goes on in the same line, so that its lines keep their numbers.
+  return typeof command === 'string'
+    ? ['/bin/sh', '-c', `${gate} ${command}`, 'sh']
+    : ['/bin/sh', '-c', `${gate} exec "$@"`, 'sh', ...command];
+}
 
 /**
  * - `own`: the command leads a session. All processes of the family's sessions belong to it, and get signals by group.
@@ -55,6 +55,7 @@ export class ProcessFamily {
   readonly leader: number;
   readonly mark: number;
   readonly #use: SessionUse;
+  readonly #forksBefore: number | undefined;
   /** Sessions, or pids in a shared session. The first signal may end the parent by which one was found. */
   #known: Set<number>;
   /** A descendant that is a worker or holds a lock gives its own commands further marks. */
@@ -62,10 +63,12 @@ export class ProcessFamily {
   /** The processes that a signal was meant for, by pid. */
   readonly #signalled = new Map<number, { readonly name: string; readonly isReached: boolean }>();
 
-  constructor(leader: number, mark: number, use: SessionUse = 'own') {
+  /** `forksBefore` is a `recentForkCount` from before the leader began. With it, older processes are not read. */
+  constructor(leader: number, mark: number, use: SessionUse = 'own', forksBefore?: number) {
     this.leader = leader;
     this.mark = mark;
     this.#use = use;
+    this.#forksBefore = forksBefore;
     this.#known = new Set([leader]);
     this.#marks = new Set([mark]);
   }
@@ -138,7 +141,8 @@ export class ProcessFamily {
 
   /** Undefined if the processes of this machine can't be read. */
   async members(): Promise<readonly ListedProcess[] | undefined> {
-    const all = (await listProcesses())?.filter(({ residentLimitKiB }) => residentLimitKiB !== watchdogMark);
+    const since = this.#forksBefore === undefined ? undefined : { pid: this.leader, forksBefore: this.#forksBefore };
+    const all = (await listProcesses(since))?.filter(({ residentLimitKiB }) => residentLimitKiB !== watchdogMark);
     if (all === undefined) return undefined;
     const keyOf = ({ pid, session }: ListedProcess): number => (this.#use === 'own' ? session : pid);
     const isKnown = (each: ListedProcess): boolean => this.#marks.has(each.residentLimitKiB ?? -1) || this.#known.has(keyOf(each));

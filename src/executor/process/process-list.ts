@@ -46,18 +46,60 @@ const printable = (name: string): string => name.replaceAll(/\p{Cc}/gu, '?');
 export const hardResidentLimitKiB = (): number =>
   Number(/^Max resident set +\S+ +(\d+)/m.exec(procFile('self', 'limits'))?.[1] ?? Infinity) / 1024;
 
-const listByProc = (): ListedProcess[] =>
-  readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name))
-    .flatMap((pid) => {
-      const stat = procFile(pid, 'stat');
-      const [, parent, group, session] = liveFieldsIn(stat) ?? [];
-      if (session === undefined) return [];
-      const name = printable(stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')')));
-      const bytes = /^Max resident set +(\d+)/m.exec(procFile(pid, 'limits'))?.[1];
-      const residentLimitKiB = bytes === undefined ? undefined : Number(bytes) / 1024;
-      return { pid: Number(pid), name, parent: Number(parent), group: Number(group), session: Number(session), residentLimitKiB };
-    });
+/** The number of processes and threads that the machine has made; NaN if it doesn't tell. */
+const forkCount = (): number => Number(/^processes (\d+)/m.exec(procFile('.', 'stat'))?.[1]);
+
+/** The count is read at most so often, because its file is long on a machine with many cores. */
+const forkCountMs = 1000;
+let lastForkCount = { count: 0, atMs: -Infinity };
+
+/** A count of the machine's forks from the last second. */
+export function recentForkCount(): number {
+  const atMs = performance.now();
+  if (atMs - lastForkCount.atMs > forkCountMs) lastForkCount = { count: forkCount(), atMs };
+  return lastForkCount.count;
+}
+
+/** A process, and the count of forks at some time before it began. */
+export interface Since {
+  readonly pid: number;
+  readonly forksBefore: number;
+}
+
+/** The pids up to this one are not given out again when the numbers go round. */
+const reservedPids = 300;
+
+/**
+ * Of these pids, at least all that Linux has given out since one of the processes began. It gives them out in a circle,
+ * and skips those in use. So they are known unless there were enough forks to go round.
+ */
+function pidsSince(pids: readonly number[], readers: readonly (Since | undefined)[]): readonly number[] {
+  const [, tasks, lastPid = 0] = /\/(\d+) (\d+)/.exec(procFile('.', 'loadavg'))?.map(Number) ?? [];
+  const maxPid = Number(procFile('sys', 'kernel/pid_max'));
+  const forks = forkCount();
+  // A task keeps up to three pids in use: its own, its group's and its session's.
+  const forksOfCircle = maxPid - reservedPids - 3 * Number(tasks);
+  const ageOf = (pid: number): number => (lastPid - pid + maxPid) % maxPid;
+  let oldest = 0;
+  for (const since of readers) {
+    if (since === undefined || !(lastPid > 0 && forks > since.forksBefore && forks - since.forksBefore < forksOfCircle)) return pids;
+    oldest = Math.max(oldest, ageOf(since.pid));
+  }
+  return pids.filter((pid) => ageOf(pid) <= oldest);
+}
+
+const allPids = (): number[] => readdirSync('/proc').map(Number).filter(Number.isInteger);
+
+const listByProc = (readers: readonly (Since | undefined)[]): ListedProcess[] =>
+  pidsSince(allPids(), readers).flatMap((pid) => {
+    const stat = procFile(pid, 'stat');
+    const [, parent, group, session] = liveFieldsIn(stat) ?? [];
+    if (session === undefined) return [];
+    const name = printable(stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')')));
+    const bytes = /^Max resident set +(\d+)/m.exec(procFile(pid, 'limits'))?.[1];
+    const residentLimitKiB = bytes === undefined ? undefined : Number(bytes) / 1024;
+    return { pid, name, parent: Number(parent), group: Number(group), session: Number(session), residentLimitKiB };
+  });
 
 export function listByPs(): ListedProcess[] {
   const table = execFileSync('ps', ['-A', '-o', 'pid,ppid,pgid,stat,comm'], { encoding: 'latin1', stdio: 'pipe' });
@@ -71,16 +113,25 @@ export function listByPs(): ListedProcess[] {
 }
 
 /** Commands that end together share one reading, because it blocks the worker. */
-let nextReading: Promise<readonly ListedProcess[] | undefined> | undefined;
+let nextReading: { readonly readers: (Since | undefined)[]; readonly list: Promise<readonly ListedProcess[] | undefined> } | undefined;
 
-/** The processes of this machine; undefined if they can't be read. */
-export const listProcesses = (): Promise<readonly ListedProcess[] | undefined> =>
-  (nextReading ??= nextTurn()
-    .then(() => {
-      nextReading = undefined;
-      return { proc: listByProc, ps: listByPs, none: () => undefined }[source()]();
-    })
-    .catch(() => undefined));
+/** The processes of this machine; undefined if they can't be read. With `since`, those that are older may be left out. */
+export function listProcesses(since?: Since): Promise<readonly ListedProcess[] | undefined> {
+  nextReading ??= {
+    readers: [],
+    list: nextTurn()
+      .then(read)
+      .catch(() => undefined),
+  };
+  nextReading.readers.push(since);
+  return nextReading.list;
+}
+
+function read(): readonly ListedProcess[] | undefined {
+  const readers = nextReading?.readers ?? [];
+  nextReading = undefined;
+  return { proc: () => listByProc(readers), ps: listByPs, none: () => undefined }[source()]();
+}
 
 /** Facts about a process that has not ended. All are missing on a system with neither `/proc` nor `ps`. */
 export interface ProcessFacts {

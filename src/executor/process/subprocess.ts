@@ -4,6 +4,7 @@ import { StringDecoder } from 'node:string_decoder';
 import type { LeaseWatch } from '../../client/worker/handler-call.ts';
 import type { Environment } from '../../core/environment.ts';
 import { newMark, ProcessFamily, withMark } from './process-family.ts';
+import { recentForkCount } from './process-list.ts';
 import type { SecretFilter, SecretValues } from './secret-values.ts';
 import { timeLimits } from './time-limits.ts';
 import { watchdog } from './watchdog.ts';
@@ -81,10 +82,11 @@ export class Subprocess {
     onStderr,
   }: SubprocessOptions): Promise<SubprocessResult> {
     const mark = newMark();
-    const [program = '', ...args] = withMark(mark, argvOf(command));
+    const [program = '', ...args] = withMark(mark, command);
+    const forksBefore = recentForkCount();
     const child: ChildProcess = spawn(program, args, { cwd, detached: true, env: { ...env } });
     if (child.pid !== undefined) {
-      const family = new ProcessFamily(child.pid, mark);
+      const family = new ProcessFamily(child.pid, mark, 'own', forksBefore);
       try {
         onStart?.(family);
       } catch (error) {

@@ -90,7 +90,8 @@ const slackBytes = 250_000;
           await machine.must(`quorate task submit work --from list.jsonl ${submission} --wait > /dev/null`);
         };
         await expectFlat(count, submit, warmUps);
-        expect(readdirSync(join(machine.folder, 'tmp')).filter((name) => !name.startsWith('quorate-user-'))).to.deep.equal([]);
+        const isKept = (name: string): boolean => name.startsWith('quorate-user-');
+        await until('the removal of the temporary files', () => readdirSync(join(machine.folder, 'tmp')).every(isKept) || undefined);
       }
 
       /** A `claude` that prints what the real one has printed. */

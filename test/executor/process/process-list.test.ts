@@ -4,7 +4,7 @@ import { mkdtempSync, rmdirSync, utimesSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { factsByPs, factsOf, holdsFiles, stillRuns } from '../../../src/executor/process/process-list.ts';
+import { factsByPs, factsOf, holdsFiles, listProcesses, recentForkCount, stillRuns } from '../../../src/executor/process/process-list.ts';
 
 const isFrozen = (pid: number): boolean => factsOf(pid)?.isFrozen === true;
 
@@ -56,5 +56,24 @@ function blockUntil(isMet: () => boolean): void {
     expect(process.kill(pid, 0), 'it is a zombie').to.equal(true);
     await once(child, 'exit');
     expect(holdsFiles(pid)).to.equal(false);
+  });
+
+  it('is not read for a command that has begun later, unless the pids may have gone round', async () => {
+    const forksBefore = recentForkCount();
+    const child = spawn('sh', ['-c', 'setsid sleep 30 & echo $!; wait']);
+    const younger = Number(await once(child.stdout, 'data'));
+    const pid = Number(child.pid);
+    const pidsSince = async (since?: Parameters<typeof listProcesses>[0]) => (await listProcesses(since))?.map((each) => each.pid);
+    try {
+      expect(await pidsSince({ pid, forksBefore }))
+        .to.include.members([pid, younger])
+        .and.not.include(process.pid);
+      expect(await pidsSince({ pid, forksBefore: forksBefore - 2 ** 22 })).to.include(process.pid);
+      const [, ofOtherReader] = await Promise.all([pidsSince({ pid, forksBefore }), pidsSince()]);
+      expect(ofOtherReader).to.include(process.pid);
+    } finally {
+      process.kill(younger);
+      await once(child, 'exit');
+    }
   });
 });
