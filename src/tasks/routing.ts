@@ -1,6 +1,6 @@
 import { RE2JS } from 're2js';
 import { BoundedMap } from '../core/bounded-map.ts';
-import { matches } from '../core/glob.ts';
+import { globTest } from '../core/glob.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { type Routed, type Rule, valueFor } from './rule.ts';
 
@@ -16,8 +16,9 @@ type Test = (value: string) => boolean;
 
 interface Compiled {
   readonly rule: Rule;
+  readonly position: number;
   /** Each with the position of its value in the table's names. */
-  readonly tests: readonly (readonly [at: number, test: Test])[];
+  readonly tests: readonly { readonly at: number; readonly test: Test }[];
 }
 
 /**
@@ -30,6 +31,10 @@ export class RuleTable {
   #compiled: readonly Compiled[] = [];
   /** The names that rules mention. */
   #names: readonly string[] = [];
+  /** For each name, the rules that demand an exact value of it, by that value. A rule is listed under one name only. */
+  #byValue: readonly ReadonlyMap<string, readonly Compiled[]>[] = [];
+  /** The rules that demand no exact value. */
+  #unindexed: readonly Compiled[] = [];
   /** For each name, the steps that a character of its value may take. */
   #steps: readonly number[] = [];
   readonly #cache = new BoundedMap<string, Rule | null>(maxCached);
@@ -52,10 +57,16 @@ export class RuleTable {
     const cached = this.#cache.get(key);
     this.lookups[cached === undefined ? 'misses' : 'hits']++;
     if (cached !== undefined) return cached ?? undefined;
-    const holds = ([at, test]: Compiled['tests'][number]): boolean => values[at] !== undefined && test(values[at]);
-    const rule = this.#compiled.find(({ tests }) => tests.every(holds))?.rule;
+    const rule = this.#search(values);
     if (key.length <= maxCachedLength) this.#cache.set(key, rule ?? null);
     return rule;
+  }
+
+  #search(values: readonly (string | undefined)[]): Rule | undefined {
+    let first = firstFitting(this.#unindexed, values, undefined);
+    for (const [at, value] of values.entries())
+      if (value !== undefined) first = firstFitting(this.#byValue[at]?.get(value) ?? [], values, first);
+    return first?.rule;
   }
 
   /** The most steps that it takes to find the rules for these tasks. It doesn't depend on what the cache has now. */
@@ -82,10 +93,10 @@ export class RuleTable {
     const steps = new Map<string, number>();
     let totalSize = 0;
     for (const rule of rules) {
-      const tests: [number, Test][] = [];
+      const tests: Compiled['tests'][number][] = [];
       for (const [name, condition] of Object.entries(rule.when)) {
         if (typeof condition === 'string') {
-          tests.push([names.indexOf(name), testOfGlob(condition)]);
+          tests.push({ at: names.indexOf(name), test: globTest(condition) });
           if (condition.includes('*')) steps.set(name, (steps.get(name) ?? 0) + 1);
           continue;
         }
@@ -94,19 +105,67 @@ export class RuleTable {
         totalSize += expression.programSize();
         steps.set(name, (steps.get(name) ?? 0) + expression.programSize());
         if (totalSize > maxTotalSize) return `the regular expressions up to rule ${rule.id} have more than ${maxTotalSize} instructions`;
-        // Not `testExact`: it builds an automaton as it goes, and labels can make it build a state for each character.
-        tests.push([names.indexOf(name), (value) => expression.matcher(value).matches()]);
+        tests.push({ at: names.indexOf(name), test: expressionTest(expression) });
       }
-      compiled.push({ rule, tests });
+      compiled.push({ rule, position: compiled.length, tests });
     }
-    [this.#version, this.#compiled, this.#names] = [version, compiled, names];
+    const byName = Map.groupBy(compiled, ({ rule }) => exactConditionOf(rule)?.name);
+    this.#version = version;
+    this.#compiled = compiled;
+    this.#names = names;
+    this.#byValue = names.map((name) => Map.groupBy(byName.get(name) ?? [], ({ rule }) => exactConditionOf(rule)?.value ?? ''));
+    this.#unindexed = byName.get(undefined) ?? [];
     this.#steps = names.map((name) => steps.get(name) ?? 0);
     this.#cache.clear();
     return undefined;
   }
 }
 
-const testOfGlob = (glob: string): Test => (glob.includes('*') ? (value) => matches(glob, value) : (value) => value === glob);
+/** The first of these rules whose conditions all hold, if it comes before `found`; otherwise `found`. */
+function firstFitting(
+  rules: readonly Compiled[],
+  values: readonly (string | undefined)[],
+  found: Compiled | undefined,
+): Compiled | undefined {
+  for (const each of rules) {
+    if (found !== undefined && found.position < each.position) break;
+    if (fits(each, values)) return each;
+  }
+  return found;
+}
+
+function fits({ tests }: Compiled, values: readonly (string | undefined)[]): boolean {
+  for (const { at, test } of tests) {
+    const value = values[at];
+    if (value === undefined || !test(value)) return false;
+  }
+  return true;
+}
+
+function exactConditionOf({ when }: Rule): { readonly name: string; readonly value: string } | undefined {
+  for (const [name, value] of Object.entries(when)) if (typeof value === 'string' && !value.includes('*')) return { name, value };
+  return undefined;
+}
+
+/** RE2JS derives this tree from an expression, but uses it only in searches, and not to match a whole text. */
+interface Prefilter {
+  /** 1: the text contains `str`. 2: all `subs` hold. */
+  readonly type: number;
+  readonly str: string;
+  readonly subs: readonly Prefilter[];
+}
+
+/** Texts that each match contains. */
+const literalsOf = (filter: Prefilter | null): readonly string[] =>
+  filter?.type === 2 ? filter.subs.flatMap(literalsOf) : filter?.type === 1 ? [filter.str] : [];
+
+function expressionTest(expression: RE2JS): Test {
+  const { prefilter }: { readonly prefilter: Prefilter | null } = expression.re2();
+  // The longest is the least likely to be there.
+  const literals = literalsOf(prefilter).toSorted((a, b) => b.length - a.length);
+  // Not `testExact`: it builds an automaton as it goes, and labels can make it build a state for each character.
+  return (value) => literals.every((literal) => value.includes(literal)) && expression.matcher(value).matches();
+}
 
 /** The compiled expression, or why it is rejected. */
 function expressionOf(text: string): RE2JS | string {
