@@ -13,10 +13,10 @@ type Add = (program: Command, context: Context) => void;
 export type Groups = Readonly<Record<string, Readonly<Record<string, () => Promise<Add>>>>>;
 
 /**
- * Builds the tree of commands: only the branch that the arguments name, or all of it. Parsing runs the chosen command.
- * Errors are thrown, never printed here.
+ * Builds the tree of commands: only the branch that the arguments need, or without arguments all of it. Parsing runs
+ * the chosen command. Errors are thrown, never printed here.
  */
-export async function programOf(groups: Groups, given: Context, args: readonly string[]): Promise<Command> {
+export async function programOf(groups: Groups, given: Context, args: readonly string[] | undefined): Promise<Command> {
   const context: Context = { ...given, encoding: () => program.opts<{ readonly encoding?: string }>().encoding };
   const program: Command = new Command('quorate')
     .description('Distributed consensus for swarms of agents: daemon and client in one executable.')
@@ -61,23 +61,26 @@ export async function programOf(groups: Groups, given: Context, args: readonly s
   const parts = Object.entries(groups).flatMap(([heading, group]) =>
     Object.entries(group).map(([names, load]) => ({ heading, names: names.split(' '), load })),
   );
-  const named = parts.filter(({ names }) => names.includes(commandIn(args, program.options)));
+  const needed = args && commandIn(args, program.options);
+  const named = parts.filter(({ names }) => needed !== undefined && names.includes(needed));
   for (const { heading, load } of named.length === 0 ? parts : named) {
     program.commandsGroup(heading);
     (await load())(program, context);
   }
   // Commands inherit the settings that their parent has when they are added, so this comes after them.
-  program.configureHelp({ formatHelp: args.includes('--all') ? withOptionsLast : () => shortHelp(program.description()) });
+  program.configureHelp({ formatHelp: args?.includes('--all') === true ? withOptionsLast : () => shortHelp(program.description()) });
   readAsTyped(program, (text) => noteTo(context, text));
   return program;
 }
 
-/** The first argument that is neither an option nor its value. Empty for `completion`, which needs all commands. */
-function commandIn(args: readonly string[], options: readonly Option[]): string {
+/** The one command that the arguments need. Undefined for `completion` and `--all`, which need all commands. */
+function commandIn(args: readonly string[], options: readonly Option[]): string | undefined {
   const takesValue = (arg = ''): boolean => options.some(({ required, short, long }) => required && (arg === short || arg === long));
-  const name = args.find((arg, at) => !arg.startsWith('-') && !takesValue(args[at - 1])) ?? '';
-  if (name === '' && args.includes('--version')) return 'version';
-  return name === 'completion' ? '' : name;
+  const [first, second] = args.filter((arg, at) => !arg.startsWith('-') && !takesValue(args[at - 1]));
+  const name = first === 'help' ? second : first;
+  // The short help needs no command, but commander prints it only for a program that has one.
+  if (name === undefined) return args.includes('--all') ? undefined : 'version';
+  return name === 'completion' ? undefined : name;
 }
 
 /** The usual help, but with the commands on the first screen. */

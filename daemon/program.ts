@@ -82,4 +82,4 @@ const groups: Groups = {
 };
 
 /** The executable with all its commands, or with those that the arguments name. */
-export const createProgram = (context: Context, args: readonly string[] = []): Promise<Command> => programOf(groups, context, args);
+export const createProgram = (context: Context, args?: readonly string[]): Promise<Command> => programOf(groups, context, args);

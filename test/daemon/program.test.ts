@@ -240,13 +240,15 @@ describe('daemon: loading of commands', () => {
     const context = bareContext({ out: () => {}, err: () => {} });
     const namesFor = async (...args: string[]): Promise<readonly string[]> =>
       (await createProgram(context, args)).commands.map((command) => command.name());
-    const all = await namesFor();
+    const all = await namesFor('help', '--all');
 
     for (const name of all.filter((each) => each !== 'completion')) {
       const loaded = await namesFor('--output', 'json', name);
       expect(loaded).to.include(name).and.have.length.below(3);
     }
     expect(await namesFor('completion')).to.deep.equal(all);
+    for (const args of [[], ['--help'], ['-h'], ['help'], ['help', 'kv']])
+      expect(await namesFor(...args), args.join(' ')).to.have.length.below(3);
   });
 });
 
