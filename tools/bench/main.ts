@@ -12,6 +12,7 @@ import { addFleetBench } from './fleet.ts';
 import { addHistoryBench } from './history.ts';
 import { addModelBench } from './model.ts';
 import { addPythonBench } from './python.ts';
+import { addRatioBenches } from './ratios.ts';
 import type { CallsFlags } from './calls.ts';
 import type { StepsFlags } from './steps.ts';
 import { addUpgradeBench } from './upgrade.ts';
@@ -97,6 +98,7 @@ function createTools(main: Context): Command {
   addUpgradeBench(bench, context);
   addDoorsBench(bench, context, isJson);
   addSearchBench(bench, context, isJson);
+  addRatioBenches(bench, context, isJson);
   return bench;
 }
 
