@@ -3,7 +3,8 @@ import { type AgentId, agentId, type TaskId, taskId } from '../../src/core/ids.t
 import { HandlerFigures } from '../../src/client/worker/handler-figures.ts';
 import { Heirs } from '../../src/replica/work/heirs.ts';
 import type { Command, CommandOf } from '../../src/state/commands.ts';
-import { hasWork, knownBreakersOf } from '../../src/tasks/scheduler.ts';
+import { hasWork } from '../../src/tasks/candidates.ts';
+import { knownBreakersOf } from '../../src/tasks/scheduler.ts';
 import { textHash } from '../../src/tasks/text-hash.ts';
 import { BareLeader } from '../balance/bare-leader.ts';
 

@@ -3,7 +3,7 @@ import type { Agent } from '../../src/registry/agent.ts';
 import { leaderLeaseMs } from '../../src/replica/work/task-leases.ts';
 import type { Command } from '../../src/state/commands.ts';
 import type { StateEvent } from '../../src/tasks/events.ts';
-import { hasWork } from '../../src/tasks/scheduler.ts';
+import { hasWork } from '../../src/tasks/candidates.ts';
 import { leaseMsAt } from '../../src/tasks/soft-leases.ts';
 import { type StrategyName, strategyNames } from '../../src/tasks/strategies/all.ts';
 import { defaultQueue, isHeld, isTerminal, type Task } from '../../src/tasks/task.ts';

@@ -47,4 +47,8 @@ export class SteadyMap<K, V extends object | number | true> {
   *keys(): Generator<K, void, undefined> {
     for (const [key, value] of this.#map) if (value !== undefined) yield key;
   }
+
+  *values(): Generator<V, void, undefined> {
+    for (const value of this.#map.values()) if (value !== undefined) yield value;
+  }
 }

@@ -68,6 +68,12 @@ export class Registry {
   #text = 0;
   #downText = 0;
   #labels = 0;
+  #registrations = 0;
+
+  /** Rises with each agent that is added. It is no part of the state. */
+  get registrations(): number {
+    return this.#registrations;
+  }
 
   get size(): number {
     return this.#agents.size;
@@ -323,6 +329,7 @@ export class Registry {
     this.#agents.set(agent.id, record);
     this.#ids.add(agent.id);
     this.#index.add(agent);
+    this.#registrations++;
     this.#text += registrationLength(agent);
     this.#labels += Object.keys(agent.labels).length;
     this.#link(record);

@@ -93,7 +93,7 @@ export class ClusterState {
   readonly tasks: TaskTable;
   readonly history = new HistoryTable();
   readonly queues: Queues;
-  readonly batches = new Batches();
+  readonly batches = new Batches((id) => this.tasks.pending.reopen('batch', id));
   readonly rules = new RuleTable();
   readonly seats = new Seats();
   readonly schedules = new Map<string, Schedule>();

@@ -1,5 +1,5 @@
 import { maxPriority } from './limits.ts';
-import type { PendingGroup } from './pending-tasks.ts';
+import type { PendingGroup } from './open-groups.ts';
 import type { StoredTask } from './stored-task.ts';
 import type { Task } from './task.ts';
 

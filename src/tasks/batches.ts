@@ -145,7 +145,12 @@ export class Batches {
   readonly #all = new Map<string, StoredBatch>();
   /** Batches without unfinished rows. Only these are ever removed. */
   readonly #idle = new SortedList<StoredBatch>((a, b) => a.changedTs - b.changedTs || byText(a.id, b.id));
+  readonly #onChanged: (id: string) => void;
   #memory = 0;
+
+  constructor(onChanged: (id: string) => void) {
+    this.#onChanged = onChanged;
+  }
 
   get size(): number {
     return this.#all.size;
@@ -186,12 +191,14 @@ export class Batches {
     if (before === undefined || before.input !== batch.input || before.failures !== batch.failures || before.models !== batch.models)
       this.#memory += memoryOf(batch) - (before === undefined ? 0 : memoryOf(before));
     this.#all.set(batch.id, batch);
+    this.#onChanged(batch.id);
   }
 
   remove(idle: StoredBatch): void {
     this.#idle.delete(idle);
     this.#all.delete(idle.id);
     this.#memory -= memoryOf(idle);
+    this.#onChanged(idle.id);
   }
 
   /** Counts new tasks. The first row makes its batch. */

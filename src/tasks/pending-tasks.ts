@@ -1,10 +1,12 @@
 import { BoundedMap } from '../core/bounded-map.ts';
 import { defined } from '../core/assert.ts';
 import { addToCount } from '../core/counts.ts';
+import { SteadyMap } from '../core/steady-map.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { KeyLines } from './key-lines.ts';
+import { OpenGroups, type PendingGroup } from './open-groups.ts';
 import type { Run } from './runs.ts';
-import { signatureOf } from './signature.ts';
+import { needsOf, signatureOf } from './signature.ts';
 import type { StoredTask } from './stored-task.ts';
 import { owningBatchOf, byTurn, heirOf, type Task } from './task.ts';
 
@@ -14,30 +16,14 @@ import { owningBatchOf, byTurn, heirOf, type Task } from './task.ts';
  */
 const maxAdvance = 1_000;
 
-/**
- * Limit of groups that the scheduler examines at a time: clients may give each of a million tasks a type of its own.
- * The order of priorities holds among these groups.
- */
-export const maxGroups = 5_000;
 /** Limit of remembered groups of which a task was assigned. */
 const maxServed = 256;
-/** Ended groups after which an absent reader's place is forgotten, or more if there are many groups. */
-const minEnded = 1024;
 const [groupBytes, laneBytes] = [400, 450];
 
-/** Pending tasks of one queue that the same agents can do: one type, one swarm and one set of required capabilities. */
-export interface PendingGroup {
-  readonly signature: string;
-  readonly queue: string;
-  readonly type: string;
-  readonly requires: readonly string[];
-  readonly swarm: string | undefined;
-  readonly batch: string | undefined;
-  /** By priority, each in the order of `byTurn`. A lane is created with its first task. */
-  readonly lanes: ReadonlyMap<number, SortedList<StoredTask>>;
-}
-
-export type PendingView = Pick<PendingTasks, 'groups' | 'countBefore' | 'served' | 'nextDueTs' | 'questions' | 'waitsFor'>;
+export type PendingView = Pick<
+  PendingTasks,
+  'groups' | 'open' | 'reopen' | 'countBefore' | 'served' | 'nextDueTs' | 'questions' | 'waitsFor'
+>;
 
 interface Group extends PendingGroup {
   readonly lanes: Map<number, SortedList<StoredTask>>;
@@ -51,16 +37,8 @@ interface Group extends PendingGroup {
  */
 export class PendingTasks {
   readonly keys = new KeyLines({ add: (task) => this.#addToLane([task]), remove: (task) => this.#removeFromLane([task]) });
-  readonly #groups = new Map<string, Group>();
-  /**
-   * The groups that are examined next. It also reaches those that are added meanwhile. While it isn't read, as on a
-   * follower, it keeps all earlier tables of the map in memory.
-   */
-  #rest: Iterator<Group, undefined> | undefined;
-  /** Groups that have ended since it was read. */
-  #ended = 0;
-  /** The group at which the last reader stopped. */
-  #stoppedAt: Group | undefined;
+  readonly #groups = new SteadyMap<string, Group>();
+  readonly #open = new OpenGroups();
   readonly #delayed = new SortedList<StoredTask>(byTurn);
   /** Signatures of the tasks that were assigned last. */
   readonly #served = new BoundedMap<string, true>(maxServed);
@@ -89,35 +67,30 @@ export class PendingTasks {
     return this.#questions;
   }
 
-  /** The groups of which tasks were assigned lately, the latest first. Agents are likely to take their next ones. */
+  /** The open groups of which tasks were assigned lately, the latest first. Agents are likely to take their next ones. */
   served(): readonly PendingGroup[] {
-    return [...this.#served.keys()].toReversed().flatMap((signature) => this.#groups.get(signature) ?? []);
+    const groups = [...this.#served.keys()].toReversed().flatMap((signature) => this.#groups.get(signature) ?? []);
+    return groups.filter((group) => this.#open.has(group));
   }
 
   onAssigned({ signature }: StoredTask): void {
     this.#served.touch(signature, true);
   }
 
-  /**
-   * All groups, each once. If there are more than `maxGroups`, the next ones in turn. It begins with the one at which
-   * the last reader stopped.
-   */
-  *groups(): Generator<PendingGroup, void, undefined> {
+  groups(): Iterable<PendingGroup> {
     this.keys.offerFreed();
-    for (let left = Math.min(this.#groups.size, maxGroups); left > 0; left--) {
-      const group = this.#stoppedAt === undefined || this.#stoppedAt.size === 0 ? this.#following() : this.#stoppedAt;
-      this.#stoppedAt = group;
-      yield group;
-      this.#stoppedAt = undefined;
-    }
+    return this.#groups.values();
   }
 
-  #following(): Group {
-    this.#ended = 0;
-    const next = this.#rest?.next().value;
-    if (next !== undefined) return next;
-    this.#rest = this.#groups.values();
-    return defined(this.#rest.next().value, 'there is a group to examine');
+  /** The groups that the scheduler has not parked. */
+  open(): OpenGroups {
+    this.keys.offerFreed();
+    return this.#open;
+  }
+
+  /** Must follow each change of a queue or batch that may open one of its gates. */
+  reopen(obstacle: 'queue' | 'batch', name: string): void {
+    this.#open.reopen(obstacle, name);
   }
 
   /**
@@ -173,9 +146,7 @@ export class PendingTasks {
     if (group.size > 0) return;
     this.#groups.delete(task.signature);
     this.#lanes -= group.lanes.size;
-    if (++this.#ended <= minEnded + this.#groups.size) return;
-    this.#rest = undefined;
-    this.#stoppedAt = undefined;
+    this.#open.delete(group);
   }
 
   /** Makes delayed tasks ready that have become due. */
@@ -199,8 +170,9 @@ export class PendingTasks {
     let group = this.#groups.get(task.signature);
     if (group === undefined) {
       const { signature, queue, type, requires, swarm } = task;
-      group = { signature, queue, type, requires, swarm, batch: owningBatchOf(task), lanes: new Map(), size: 0 };
+      group = { signature, needs: needsOf(task), queue, type, requires, swarm, batch: owningBatchOf(task), lanes: new Map(), size: 0 };
       this.#groups.set(task.signature, group);
+      this.#open.add(group);
     }
     let lane = group.lanes.get(task.priority);
     if (lane === undefined) {

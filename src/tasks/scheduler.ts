@@ -1,8 +1,8 @@
 import type { AgentId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { type Agent, isBroken } from '../registry/agent.ts';
-import type { Registry } from '../registry/registry.ts';
 import { isPassedOver, waitsForOther } from './avoidance.ts';
+import { candidateGroups } from './candidates.ts';
 import { type Assignment, Choices } from './choices.ts';
 import { roomAt } from './gates/agent.ts';
 import { closedGates, roomIn } from './gates/all.ts';
@@ -12,7 +12,8 @@ import { hasOutage } from './gates/outage.ts';
 import { Heap } from './heap.ts';
 import { keyOf } from './key-lines.ts';
 import { maxReturns } from './limits.ts';
-import { maxGroups, type PendingGroup, type PendingView } from './pending-tasks.ts';
+import type { PendingGroup } from './open-groups.ts';
+import type { PendingView } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import type { Queue } from './queues.ts';
 import { RunnerSpread } from './runner-spread.ts';
@@ -20,7 +21,6 @@ import { areSiblings } from './runs.ts';
 import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import { hasFreeSlot, type Strategy } from './strategies/strategy.ts';
-import { needsOf } from './signature.ts';
 import type { StoredTask } from './stored-task.ts';
 import { byTurn, isSuspect, lastAttemptOf, owningBatchOf, type Task } from './task.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
@@ -35,11 +35,6 @@ const maxPassedOver = 64;
 const maxTried = 1000;
 /** A task that was returned so often no longer comes ahead of need. Otherwise it could be dead without having begun. */
 const maxReturnsAhead = maxReturns / 2;
-/**
- * Limit of what one call looks up to find the agents for tasks, some 10 ms. Thousands of agents may wait for work while
- * thousands of tasks have requirements that none of them satisfies. The next call goes on with the other groups.
- */
-const maxLookups = 2 ** 17;
 
 /**
  * Limit of the tasks that one call skips because their key is about to be taken. Each of thousands of keys may have 64
@@ -76,11 +71,11 @@ interface Head {
 
 interface Lane {
   readonly rest: Iterator<StoredTask, void>;
-  readonly group: Candidates;
+  readonly group: GroupAgents;
   passedOver: number;
 }
 
-interface Candidates {
+interface GroupAgents {
   readonly pending: PendingGroup;
   /** Looked up when the first task of the group has its turn. */
   pools?: readonly Pool[];
@@ -93,8 +88,8 @@ interface Candidates {
  * by their weights. Within a queue, tasks are taken by priority, which rises while they are overtaken, and then by
  * how long they have been due. The queue's strategy chooses the agent.
  *
- * The cost depends on the number of suitable agents with open claims, of kinds of tasks, and on `limit`. It doesn't
- * depend on the number of tasks.
+ * The cost depends on the number of suitable agents with open claims, of kinds of tasks that they could start, and on
+ * `limit`. It doesn't depend on the number of tasks.
  */
 export function schedule(
   work: GateTables,
@@ -111,9 +106,7 @@ export function schedule(
   if (demand.size === 0) return [];
   // A round for new tasks alone doesn't see the tasks for which agents are reserved.
   if (pending === work.tasks.pending && memory.reserved.size > 0) memory.reserved.clear();
-  const { all, isCut } = affordable(pending.groups(), work.registry, demand);
-  // Otherwise thousands of groups that no agent takes would delay each task of the others until its next turn.
-  const examined = isCut ? [...new Set([...all, ...affordable(pending.served(), work.registry, demand).all])] : all;
+  const examined = candidateGroups(pending, { work, demand, ts });
   return new Round({ work, demand, ts, inFlight, memory }, examined, new Choices(windowSize)).choose(limit);
 }
 
@@ -139,7 +132,7 @@ class Round {
     const hasManyLanes = groups.reduce((sum, { lanes }) => sum + lanes.size, 0) > lanesPerAgent * facts.demand.size;
     for (const pending of groups) {
       const line = this.#lineOf(pending.queue);
-      if (line.room < 1 || facts.work.batches.get(pending.batch)?.isPaused === true) continue;
+      if (line.room < 1) continue;
       line.groups.push(pending);
       // A backlog of other types would slow down every round. One head is enough for the queue to count in `closeGaps`.
       if (hasManyLanes && line.heads.first !== undefined && !this.#workers.accept(pending.type)) continue;
@@ -295,7 +288,7 @@ class Round {
   }
 
   /** Lets the queue's strategy choose among the agents that `accepts`, and counts the start. */
-  #take(line: Line, task: StoredTask, group: Candidates, accepts: (worker: FreeAgent) => boolean): FreeAgent | undefined {
+  #take(line: Line, task: StoredTask, group: GroupAgents, accepts: (worker: FreeAgent) => boolean): FreeAgent | undefined {
     const { memory, ts } = this.#facts;
     const { queue, turns } = line;
     const { strategy: name, weights } = queue.settings;
@@ -363,33 +356,6 @@ function closeGaps(lines: readonly Line[]): void {
     lowest = Math.min(lowest, turns.pass - 1 / queue.settings.weight);
   }
 }
-
-/** The first groups that a registered agent can do, as many as one call has time for. `isCut`: there may be more. */
-function affordable(groups: Iterable<PendingGroup>, registry: Registry, demand: Demand): { all: readonly PendingGroup[]; isCut: boolean } {
-  const all: PendingGroup[] = [];
-  const needs = new Set<string>();
-  let [lookups, seen] = [0, 0];
-  for (const pending of groups) {
-    seen++;
-    // Tasks that no registered agent can do may form many groups, so skipping them must be cheap.
-    const able = registry.rarest(pending.requires, pending.swarm)?.size ?? Infinity;
-    if (able === 0) continue;
-    const need = needsOf(pending);
-    if (!needs.has(need)) lookups += Math.min(able, demand.size) * (1 + pending.requires.length);
-    if (lookups > maxLookups && all.length > 0) return { all, isCut: true };
-    needs.add(need);
-    all.push(pending);
-  }
-  return { all, isCut: seen === maxGroups };
-}
-
-/** True if a registered agent can do one of the pending tasks. Cheap, however many agents have open claims. */
-export function hasWork({ registry, tasks }: Pick<GateTables, 'registry' | 'tasks'>): boolean {
-  for (const group of tasks.pending.groups()) if (canBeDone(registry, group)) return true;
-  return tasks.pending.served().some((group) => canBeDone(registry, group));
-}
-
-const canBeDone = (registry: Registry, { requires, swarm }: PendingGroup): boolean => registry.rarest(requires, swarm)?.size !== 0;
 
 /** Its attempts, and the trials that cost it none. */
 const triesOf = ({ attempt, extras }: Task): number => attempt + (extras?.trials ?? 0);

@@ -604,6 +604,7 @@ export class TaskTable {
       assert(held.size === left, 'a held task is in the list of its agent');
       if (held.size === 0) this.#byAgent.delete(agent);
       this.#countHeld(run, agent, -1);
+      if (!staysHeld) this.#pending.reopen('queue', task.queue);
       if (task.extras?.key !== undefined && !staysHeld) this.#pending.keys.setHeld(task, false);
     }
     if (isTerminal(task.state)) {

@@ -17,12 +17,11 @@ import {
 import type { GateTables } from './gates/gate.ts';
 import { handedLength, textsOf } from './handed-texts.ts';
 import { maxExcluded, maxTakerLookups } from './limits.ts';
-import type { PendingGroup } from './pending-tasks.ts';
+import type { PendingGroup } from './open-groups.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import { hasRested } from './resting.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
 import { strategies, type StrategyName } from './strategies/all.ts';
-import { needsOf } from './signature.ts';
 import type { TypedSlots } from './typed-slots.ts';
 import { sourcePlaceOf } from './sources.ts';
 import { defaultQueue, isSuspect, namedAgentOf, type Task } from './task.ts';
@@ -183,7 +182,7 @@ export class Workers {
     }
     if ((this.#asked !== undefined || this.#crowds.size >= manyCrowds) && !this.accept(type)) return [];
     // Queues that no agent names have the same agents.
-    const name = `${isSuspect(task)} ${applies} ${this.#facts.work.registry.isNamed(queue) ? queue : ''} ${needsOf(group)}`;
+    const name = `${isSuspect(task)} ${applies} ${this.#facts.work.registry.isNamed(queue) ? queue : ''} ${group.needs}`;
     const admit = (worker: Asking): boolean =>
       servesQueue(worker.agent, queue) &&
       isMeantFor(this.#facts.work, requires, worker.agent) &&

@@ -2,8 +2,9 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { type AgentId, agentId, type TaskId, taskId } from '../../src/core/ids.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import { maxGroups } from '../../src/tasks/pending-tasks.ts';
-import { hasWork, schedule } from '../../src/tasks/scheduler.ts';
+import { maxGroups } from '../../src/tasks/open-groups.ts';
+import { hasWork } from '../../src/tasks/candidates.ts';
+import { schedule } from '../../src/tasks/scheduler.ts';
 import type { DemandEntry } from '../../src/tasks/workers.ts';
 import { a1, a2, a3, Log, registration, submission, t1, t2, t3 } from '../support/state/log.ts';
 
@@ -132,12 +133,13 @@ describe('tasks: scheduler', () => {
   it('looks at so many types of tasks at a time, and at all of them in turn @slow', () => {
     const log = new Log();
     log.must(registration());
-    for (let i = 0; i < 2 * maxGroups; i++) log.must(submission({ task: taskId(`t${i}`), type: `type ${i}` }));
-    const last = demand([a1, 1, `type ${2 * maxGroups - 1}`]);
+    const last = 2 * maxGroups - 1;
+    for (let i = 0; i <= last; i++) log.must(submission({ task: taskId(`t${i}`), type: `type ${i}`, priority: i === last ? 9 : 0 }));
 
-    const chosen = [choose(log, last), choose(log, last), choose(log, last), choose(log, last)];
+    const chosen = [1, 2, 3, 4].flatMap(() => choose(log, demand([a1, 1])));
 
-    expect(chosen).to.deep.equal([[], [`t${2 * maxGroups - 1}→a1`], [], [`t${2 * maxGroups - 1}→a1`]]);
+    expect(chosen).to.deep.equal(['t0→a1', `t${last}→a1`, 't0→a1', `t${last}→a1`]);
+    expect(choose(log, demand([a1, 1, `type ${last}`])), 'an agent that names its type').to.deep.equal([`t${last}→a1`]);
   });
 
   it('looks at the agents once for many types that none of them takes, and for many requirements a few times', () => {

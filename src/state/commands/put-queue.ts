@@ -55,6 +55,7 @@ export const putQueue = command({
     queue.rateUs = underRate(settings.rate, queue.rateUs, ts);
     if (!keepsIntake) queue.intakeUs = underRate(settings.intake, queue.intakeUs, ts);
     if (paused !== undefined) queue.pause = paused ? { by: who ?? by, reason, ts } : undefined;
+    context.tasks.pending.reopen('queue', id);
     emitQueue(context, id, (paused ?? wasPaused) === wasPaused ? 'set' : wasPaused ? 'resumed' : 'paused');
     noteFill(context, id);
     return done;

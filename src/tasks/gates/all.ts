@@ -68,6 +68,14 @@ export function roomIn({ tasks }: GateTables, queue: Queue, ts: number): number 
   return room;
 }
 
+/** The time before which no task of the queue can start, unless a command changes it or one of its attempts ends. */
+export function closedUntilTs({ tasks }: GateTables, queue: Queue, ts: number): number {
+  const { held } = tasks.of(queue.name);
+  let untilTs = ts;
+  for (const gate of queueGates) if (gate.room(queue, held, ts) < 1) untilTs = Math.max(untilTs, gate.opensTs?.(queue, ts) ?? Infinity);
+  return untilTs;
+}
+
 /** Whether a running task should stop before its next step, because its own budget or that of its batch is used up. */
 export const isOverBudget = (tables: GateTables, task: Task, ts: number): boolean =>
   taskBudgetGate.isClosed(tables, task, ts) || exhaustionOf(tables.batches.owning(task)) !== undefined;

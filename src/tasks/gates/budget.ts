@@ -14,6 +14,7 @@ interface Account {
 export const budgetGate: QueueGate = {
   name: 'budget',
   room: (queue, held, ts) => (queue.settings.budget === undefined ? Infinity : Math.min(...accountsOf(queue, ts).map(startsIn)) - held),
+  opensTs: ({ settings: { budget } }, ts) => budget && periodEndTs(budget, ts),
   why(queue, held, ts) {
     const { name, settings } = queue;
     const { unit = '', limit = 0, reserve = 0, spent = 0 } = accountsOf(queue, ts).find((each) => startsIn(each) <= held) ?? {};

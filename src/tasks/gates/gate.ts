@@ -40,6 +40,8 @@ export interface QueueGate {
   /** How many more tasks may start at `ts`; Infinity if the gate sets no limit. */
   room(queue: Queue, held: number, ts: number): number;
   why(queue: Queue, held: number, ts: number): GateReason;
+  /** When the closed gate may open by itself. Without it, only a command or the end of an attempt opens the gate. */
+  opensTs?(queue: Queue, ts: number): number | undefined;
   /** Counts a start. */
   onAssigned?(queue: Queue, ts: number): void;
 }

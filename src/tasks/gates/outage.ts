@@ -23,6 +23,7 @@ export const outageGate: QueueGate = {
   why: ({ name, failures, settings }) => ({
     detail: `the last ${failures?.count} attempts in queue ${name} failed${quoted(', the last with ', failures?.lastError)}; one task is tried each ${spanText(settings.breaker.trialMs)}`,
   }),
+  opensTs: ({ failures }) => failures?.trialTs,
   onAssigned(queue, ts) {
     if (queue.failures !== undefined && hasOutage(queue))
       queue.failures = { ...queue.failures, trialTs: ts + queue.settings.breaker.trialMs };

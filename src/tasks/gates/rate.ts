@@ -10,6 +10,7 @@ export const rateGate: QueueGate = {
       ? `queue ${name} starts ${rate.count} in ${spanText(rate.perMs)}; the next in ${spanText(refillMs(rate, rateUs, ts))}`
       : '',
   }),
+  opensTs: ({ settings: { rate }, rateUs }, ts) => rate && ts + refillMs(rate, rateUs, ts),
   onAssigned(queue, ts) {
     if (queue.settings.rate !== undefined) queue.rateUs = afterTaking(queue.settings.rate, queue.rateUs, ts);
   },
