@@ -1,4 +1,6 @@
+import { mock } from 'node:test';
 import { expect } from 'chai';
+import { Cron } from 'croner';
 import { defined } from '../../../src/core/assert.ts';
 import { Timetable } from '../../../src/replica/leader/timetable.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
@@ -25,6 +27,21 @@ function scheduled(fields: Partial<CommandOf<'PutSchedule'>> = {}, from = '2026-
 }
 
 describe('replica: schedules', () => {
+  it('build no date format and parse no pattern for a further date', () => {
+    const { pass } = scheduled({ tz: 'Europe/Berlin' });
+    pass(hourMs);
+    const formats = mock.method(Intl, 'DateTimeFormat');
+    const searches = mock.method(Cron.prototype, 'nextRun');
+
+    const ids = Array.from({ length: 20 }, () => pass(hourMs)).at(-1);
+    const parsed = new Set(searches.mock.calls.map((call) => call.this));
+    const built = formats.mock.callCount();
+    mock.reset();
+
+    expect([ids?.length, built]).to.deep.equal([21, 0]);
+    expect(parsed.size).to.be.within(1, 2);
+  });
+
   it('submit one task for each date, also if two leaders fire it', () => {
     const { log, pass } = scheduled();
     expect(pass(hourMs / 2 - 1)).to.deep.equal([]);
