@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { createServer } from 'node:http';
 import { messageOf } from '../../src/core/errors.ts';
 import { port as portOf } from './arguments.ts';
 import { CliError, exitCodes } from './errors.ts';
@@ -19,7 +18,7 @@ export function address(text: string): Address {
 /** Serves `/metrics` while a job runs, if there is an address. @throws CliError if it can't be opened. */
 export async function withMetricsPort(at: Address | undefined, metrics: () => Promise<string>, job: () => Promise<void>): Promise<void> {
   if (at === undefined) return await job();
-  const server = createServer(({ url }, response) => {
+  const server = process.getBuiltinModule('node:http').createServer(({ url }, response) => {
     if (url?.split('?')[0] !== '/metrics') response.writeHead(404).end('only /metrics is here\n');
     else void metrics().then((text) => response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(text));
   });

@@ -1,13 +1,13 @@
 import { randomFillSync } from 'node:crypto';
-import { hostname, uptime } from 'node:os';
+import { hostname } from 'node:os';
 import { promiseHooks } from 'node:v8';
 import { takeBackRequire } from './link/lent-require.ts';
 import { type ClientOptions, WebSocket } from 'ws';
 import type { Timers } from '../core/clock.ts';
 import type { StreamSocket } from '../wire/stream.ts';
-import { systemClock, systemTimers } from '../core/system-time.ts';
 import type { TaskHandler } from './worker/handler.ts';
 import { type HttpAnswer, type HttpInit, secureFetch } from './link/secure-fetch.ts';
+import { realTime } from './real-time.ts';
 import type { ClientTls } from './types.ts';
 
 takeBackRequire();
@@ -70,29 +70,6 @@ function openSocket(url: string, options: ClientOptions, handshakeTimeout = usua
   return socket.once('upgrade', (answer) => socket.once('open', () => answer.socket.on('data', onData)));
 }
 
-/** How far the wall clock must have moved against the monotonic one before the machine may have slept. */
-const jumpMs = 500;
-
-/**
- * Monotonic time that goes on while the machine sleeps. On Linux, the process's own clock stands still then, and a
- * worker would still trust leases that ended hours ago. The machine's uptime counts sleep but takes long to read, so it
- * is read only after the wall clock has jumped.
- */
-export function sleeplessClock(monotonicMs: () => number, wallMs: () => number, uptimeMs: () => number): () => number {
-  const startMs = uptimeMs() - monotonicMs();
-  let aheadMs = wallMs() - monotonicMs();
-  let sleptMs = 0;
-  return () => {
-    const nowMs = monotonicMs();
-    const newAheadMs = wallMs() - nowMs;
-    if (Math.abs(newAheadMs - aheadMs) > jumpMs) {
-      aheadMs = newAheadMs;
-      sleptMs = Math.max(sleptMs, uptimeMs() - nowMs - startMs);
-    }
-    return nowMs + sleptMs;
-  };
-}
-
 /** Draws the bytes for 256 ids at once, because each call of the system's source takes microseconds. */
 function randomIds(): () => string {
   const [idBytes, pool] = [16, Buffer.alloc(4096)];
@@ -106,14 +83,9 @@ function randomIds(): () => string {
 }
 
 export const realSurroundings: Surroundings = {
-  ...systemTimers,
+  ...realTime,
   connect: (url, headers, handshakeMs) => openSocket(url, { headers }, handshakeMs),
   fetch: secureFetch({ timeout: connectionMs }),
-  now: sleeplessClock(
-    () => systemClock.monotonicMs(),
-    () => Date.now(),
-    () => 1000 * uptime(),
-  ),
   id: randomIds(),
   random: () => Math.random(),
   processName: `${hostname()}:${process.pid}`,

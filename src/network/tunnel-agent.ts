@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type IncomingMessage, request as plainRequest } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { Agent, request as secureRequest, type RequestOptions } from 'node:https';
 import { isIP, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -55,7 +55,7 @@ export async function tunnelThrough(proxy: URL, target: string): Promise<Duplex>
   const { protocol, hostname, port, username, password, origin } = proxy;
   const credentials = escapedBytes(`${username}:${password}`).toString('base64');
   const host = bareHost(hostname);
-  const asked = (protocol === 'https:' ? secureRequest : plainRequest)({
+  const asked = (protocol === 'https:' ? secureRequest : process.getBuiltinModule('node:http').request)({
     method: 'CONNECT',
     host,
     port,

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { expect } from 'chai';
 import { WebSocketServer } from 'ws';
-import { realSurroundings, sleeplessClock } from '../../src/client/surroundings.ts';
+import { sleeplessClock } from '../../src/client/real-time.ts';
+import { realSurroundings } from '../../src/client/surroundings.ts';
 import { createWorker } from '../../src/client/worker/worker.ts';
 import { assert } from '../../src/core/assert.ts';
 import { taskId } from '../../src/core/ids.ts';

@@ -9,7 +9,7 @@ import { pageIcon, pagePolicy } from '../../src/api/dashboard.ts';
 const outdir = 'dist/ui/sim';
 const nodeModules = 'ui/sim/platform/node-modules.ts';
 /** The parts of `process` that ui/sim/platform/polyfill.ts has. */
-const ofProcess = new Set(['env', 'pid', 'platform', 'nextTick', 'emitWarning']);
+const ofProcess = new Set(['env', 'pid', 'platform', 'nextTick', 'emitWarning', 'getBuiltinModule']);
 
 const catalog = [...new Set([...firstScenarios, ...scenarios.keys()])].map((name) => {
   const title = scenarios.get(name)?.title ?? '';

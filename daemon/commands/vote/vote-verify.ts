@@ -26,7 +26,7 @@ import { jsonSlipIn } from '../../cli/slips.ts';
 import { quoted } from '../../cli/suggestions.ts';
 import { readSettings } from '../../cli/user-file.ts';
 import { aboutCertificate, certificateFile } from '../decision.ts';
-import { isRejection } from './rejection.ts';
+import { isRejection } from './terms.ts';
 import { evidenceHead, evidenceRow, evidenceSchema, expiryText } from './vote-text.ts';
 
 /** `vote verify`: works offline. */

@@ -4,7 +4,7 @@ import { partitionAnswer } from '../../../src/contract/answers/partition.ts';
 import { pageWith, pickFields } from '../../../src/contract/lenient.ts';
 import { messageOf } from '../../../src/core/errors.ts';
 import { membersSchema } from '../../cli/answers/status.ts';
-import { choiceIn, durationFrom, list, type PageFlags, wholeNumber, withPages } from '../../cli/arguments.ts';
+import { choiceIn, type PageFlags, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
@@ -15,7 +15,7 @@ import { addDecisionCommands } from '../decision.ts';
 import { addWatch } from '../events.ts';
 import { needingVotes } from './fourth-voter.ts';
 import { openBallotSession, whereToCast } from './own-ballot.ts';
-import { isRejection } from './rejection.ts';
+import { isRejection, withVoteTerms } from './terms.ts';
 import { ballotQuestion, castCommand, voteSchema, voteText } from './vote-text.ts';
 import { addEvidence, addVerify } from './vote-verify.ts';
 
@@ -45,15 +45,6 @@ interface OpenFlags {
 /** Maximum time of one waiting request. */
 const maxWaitMs = 30_000;
 const pathOf = (id: string): string => `/v1/votes/${encodeURIComponent(id)}`;
-
-/** Adds the flags that say what a vote asks. */
-export const withVoteTerms = (command: Command, usualTime: string): Command =>
-  command
-    .option('--kind <kind>', 'kind of decision, which selects the policy of the nodes (default decision)')
-    .option('--payload <text>', 'what is voted on, at most 64 KiB: text, @file, or - for stdin')
-    .option('--options <list>', 'comma-separated options (default approve,reject)', list)
-    .option('--min-support <n>', 'ballots that an option needs to win (default the quorum)', wholeNumber(1, 128))
-    .option('--open-for <duration>', `time to vote (default ${usualTime})`, durationFrom('100ms', '7d'));
 
 function addOpening(vote: Command, context: Context): void {
   const open = vote

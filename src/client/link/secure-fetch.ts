@@ -48,8 +48,8 @@ export function secureFetch(
   const agents = new Map<string, Agent>();
   return async (url, { method, headers, body, signal }) => {
     const { protocol } = new URL(url);
-    // Loaded here, because it would delay the start of every command.
-    const { Agent: Pool, request } = await (protocol === 'https:' ? import('node:https') : import('node:http'));
+    // An import of `node:http` would read all its exports, and so load undici, which delays each command.
+    const { Agent: Pool, request } = protocol === 'https:' ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http');
     const agent = own ?? agents.get(protocol) ?? new Pool({ keepAlive: true, ...tls });
     agents.set(protocol, agent);
     return new Promise<HttpAnswer>((resolve, reject) => {

@@ -1,4 +1,4 @@
-import { realSurroundings } from '../../client/surroundings.ts';
+import { realTime } from '../../client/real-time.ts';
 import { AwakeTimer } from '../../core/awake-timer.ts';
 import { Subprocess, type SubprocessOptions, type SubprocessResult } from './subprocess.ts';
 
@@ -23,7 +23,7 @@ export async function runBounded({ timeoutMs, signal, leftovers, ...options }: B
   const command = new Subprocess(options);
   const kill = (): void => command.kill();
   let timedOut: BoundedResult | undefined;
-  const timer: AwakeTimer = new AwakeTimer(realSurroundings, timeoutMs, () => {
+  const timer: AwakeTimer = new AwakeTimer(realTime, timeoutMs, () => {
     timedOut = { ended: undefined, wasPaused: timer.hasSeenPause };
     kill();
   });

@@ -7,7 +7,8 @@ import { nextTick, queueMicrotask, SteppedPromise } from './promise.ts';
 Object.assign(globalThis, { Buffer, Promise: SteppedPromise, queueMicrotask, setImmediate: absent('setImmediate') });
 
 // The build puts this name in the place of `process`, and fails if the code uses another part of it.
-Object.assign(globalThis, { nodeProcess: { env: {}, pid: 1, platform: 'browser', nextTick, emitWarning: () => {} } });
+const getBuiltinModule = absent('getBuiltinModule');
+Object.assign(globalThis, { nodeProcess: { env: {}, pid: 1, platform: 'browser', nextTick, emitWarning: () => {}, getBuiltinModule } });
 
 // The package `buffer` has no base64url, but reads its letters as base64.
 const from: unknown = Reflect.get(Buffer, 'from');

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { isRejection } from '../../../../daemon/commands/vote/rejection.ts';
+import { isRejection } from '../../../../daemon/commands/vote/terms.ts';
 
 describe('daemon: the winner of a vote', () => {
   for (const [options, stoppers] of [
