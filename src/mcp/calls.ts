@@ -110,6 +110,12 @@ class Call implements ToolCall {
     return this.agent;
   }
 
+  /** Looks for the end of a wait. A message may arrive meanwhile, so only a later renewal knows that there is none. */
+  async look({ waiter }: McpTool, ticket: unknown, waitMs: number): Promise<ToolOutcome | undefined> {
+    this.agent &&= { ...this.agent, hasMail: undefined };
+    return await waiter?.look(ticket, this, waitMs);
+  }
+
   async result(outcome: ToolOutcome, isError = false): Promise<McpResult> {
     const { agent } = this;
     const usual = agent === undefined ? 'join, to take work' : agent.held === undefined ? 'take_work' : `finish work ${agent.held.taskId}`;
@@ -152,7 +158,7 @@ export async function callTool(door: McpDoor, caller: McpCaller, tool: McpTool, 
   try {
     if (tool !== joinTool) await call.begin(me);
     const first = await tool.run(input, call);
-    let outcome = 'text' in first ? first : await tool.waiter?.look(first.ticket, call, 0);
+    let outcome = 'text' in first ? first : await call.look(tool, first.ticket, 0);
     if (outcome === undefined && 'ticket' in first && caller.hasTasks && first.seconds !== 0) {
       const createdMs = Date.now();
       const state = Buffer.from(JSON.stringify([createdMs, first.ticket, me])).toString('base64url');
@@ -175,13 +181,7 @@ export async function callTool(door: McpDoor, caller: McpCaller, tool: McpTool, 
 }
 
 /** Keeps the call open, for a client without tasks. */
-async function hold(
-  { name, waiter }: McpTool,
-  ticket: unknown,
-  wanted: number,
-  call: Call,
-  caller: McpCaller,
-): Promise<ToolOutcome | undefined> {
+async function hold(tool: McpTool, ticket: unknown, wanted: number, call: Call, caller: McpCaller): Promise<ToolOutcome | undefined> {
   const { progressToken, signal } = caller;
   const total = Math.min(wanted, progressToken === undefined ? maxSilentSeconds : maxHeldSeconds);
   const startMs = performance.now();
@@ -189,20 +189,20 @@ async function hold(
   const tell = (): void => {
     const progress = Math.round(passedMs() / 1000);
     if (progressToken !== undefined && progress < total)
-      caller.notify('notifications/progress', { progressToken, progress, total, message: `${name} waits` });
+      caller.notify('notifications/progress', { progressToken, progress, total, message: `${tool.name} waits` });
   };
   tell();
   const timer = setInterval(tell, sliceMs);
   try {
     while (passedMs() < 1000 * total && !signal.aborted) {
       if (call.agent !== undefined) await call.renew();
-      const outcome = await waiter?.look(ticket, call, Math.max(1, Math.min(sliceMs, 1000 * total - passedMs())));
+      const outcome = await call.look(tool, ticket, Math.max(1, Math.min(sliceMs, 1000 * total - passedMs())));
       if (outcome !== undefined) return outcome;
     }
   } finally {
     clearInterval(timer);
   }
-  return waiter?.nothing(ticket, call);
+  return tool.waiter?.nothing(ticket, call);
 }
 
 const taskView = (taskId: string, createdMs: number, status: 'working' | 'completed' | 'cancelled') => ({
@@ -264,7 +264,7 @@ export async function pollWait(door: McpDoor, caller: McpCaller, { taskId, tool,
   try {
     if (await isQuiet(call, me, tool.waiter?.glance?.(ticket))) return taskView(taskId, createdMs, 'working');
     await call.begin(me);
-    const outcome = await tool.waiter?.look(ticket, call, 0);
+    const outcome = await call.look(tool, ticket, 0);
     result = outcome && (await call.result(outcome));
   } catch (error) {
     if (!(error instanceof QuorateError)) throw error;

@@ -59,9 +59,14 @@ export class Inboxes {
   }
 
   /** Messages beyond `roomBytes` stay unread. One that could fit on no result comes alone with the next short one. */
-  async open(ask: Asker, { name, swarms }: Pick<AgentStanding, 'name' | 'swarms'>, roomBytes: number): Promise<OpenedInbox> {
+  async open(
+    ask: Asker,
+    { name, swarms, hasMail = true }: Pick<AgentStanding, 'name' | 'swarms' | 'hasMail'>,
+    roomBytes: number,
+  ): Promise<OpenedInbox> {
     // The tool has had its effect, so its result must not turn into an error.
-    const { items: mail = [], unread = 0, dropped = 0 } = (await unreadOf(ask, name).catch(ignoreFailure)) ?? {};
+    const mailbox = hasMail ? await unreadOf(ask, name).catch(ignoreFailure) : undefined;
+    const { items: mail = [], unread = 0, dropped = 0 } = mailbox ?? {};
     // An agent of another swarm, and so of another token, may have taken the name since.
     const waiting = this.#heard.filter(({ agent, swarm }) => agent === name && (swarm === undefined || swarms.includes(swarm)));
     let bytes = 0;

@@ -49,6 +49,7 @@ const holdingsSchema = pickFields(
   'items',
   'fence',
   'ready',
+  'hasMail',
   'news',
 ).extend({
   items: z.array(heldSchema),

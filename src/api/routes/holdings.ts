@@ -34,7 +34,7 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
     handle: async ({ params: { id }, query: { task: asked, after, ready: isAsked, cursor: from, ...given }, read, check }) => {
       await read(given.consistency);
       check({ agent: id });
-      const { registry, tasks, index: now } = node.state();
+      const { registry, tasks, messages, index: now } = node.state();
       const agent = registry.get(agentId(id));
       if (agent === undefined) throw agentNotFound(id, given.consistency);
       const { generation, state, capabilities, swarms } = agent;
@@ -56,6 +56,7 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
       const fence = last?.agent === id && last.index > generation ? task?.fence : undefined;
       const registration = { generation, state, capabilities: withoutBuiltIn(capabilities), swarms };
       const ready = isAsked && readyFor(node, agent, performance.now() - startMs);
+      const { numbers, dropped } = messages.mailboxOf(agent.id);
       return {
         body: {
           ...registration,
@@ -64,6 +65,7 @@ export const holdingsRoute = (node: NodeService, startMs = performance.now()): R
           cursor,
           fence,
           ready,
+          hasMail: numbers.length + dropped > 0,
           news: after === undefined ? undefined : newsOf(node, agent, after),
         },
       };

@@ -64,6 +64,7 @@ export const holdingsAnswer = z.object({
   ),
   cursor: z.string().optional().describe('if it holds more tasks: asks for the next page'),
   fence: count.optional().describe('of `task`, if its last assignment was to this registration'),
+  hasMail: z.boolean().optional().describe('false if it has no unread message, and none was dropped'),
   news: news.optional(),
   ready: z.string().optional().describe('a task that a claim could get now: a pending one, or that of a silent soft agent'),
 });

@@ -15,7 +15,7 @@ import { recordOfWork, whyNoWork } from './work.ts';
 
 const { id, part, seconds, usage } = toolFields;
 const types = z.array(id).min(1).max(16).optional();
-const emptyClaim = z.object({ items: z.tuple([]) });
+const claimSchema = z.object({ items: z.array(z.object({ taskId: z.string() })) });
 const stateSchema = pickFields(taskAnswer, 'state');
 
 /** The leader takes work from a silent holder only while a claim is open, so every claim lasts for some ticks. */
@@ -42,12 +42,12 @@ export const takeWorkTool = waitingTool({
   },
   async look({ types: wanted, after }, call, waitMs) {
     const { ask } = call;
-    const { name, generation, held, state } = call.joined();
+    const { name, generation, held, state, index } = call.joined();
     if (held !== undefined) return taken(held, call);
     if (state === 'draining') return { text: 'You were drained, and get no more work.', data: { why: 'drained' }, next: 'stop' };
     // A client may poll a task again that has completed. That must not take more work. The renewal has just
     // brought this node up to date.
-    const began = (await holdingsOf(ask, name, { after, consistency: 'local' })).news?.began;
+    const began = index === after ? undefined : (await holdingsOf(ask, name, { after, consistency: 'local' })).news?.began;
     if (began !== undefined) return { text: `This wait brought work ${began}, which you no longer hold.`, data: { why: 'ended' } };
     const body = { generation, types: wanted, waitMs: Math.ceil(Math.max(minClaimMs, waitMs)) };
     // It is not repeated here: after a lost answer the agent may hold the work, and the renewal finds it.
@@ -56,9 +56,11 @@ export const takeWorkTool = waitingTool({
       if (!isTemporary(error, 'election') && !hasCode(error, 'stale_generation')) throw error;
       await rest(minClaimMs, ask.signal);
     });
-    if (emptyClaim.safeParse(answer).success) return undefined;
-    const now = await call.renew();
-    return now.held && taken(now.held, call);
+    const claimed = claimSchema.safeParse(answer).data?.items;
+    if (claimed?.length === 0) return undefined;
+    const work = claimed?.[0]?.taskId;
+    const [now, left] = await Promise.all([call.renew(), work === undefined ? undefined : handOverOf(work, ask)]);
+    return now.held && (now.held.taskId === work ? shown(now.held, left, ask) : taken(now.held, call));
   },
   glance: ({ after }) => ({ after, work: true, messages: false }),
   async nothing({ types: wanted }, call) {
@@ -88,10 +90,16 @@ async function whereIs(work: string, ask: Asker): Promise<{ readonly why: string
   return { why: [`work ${work} is ${state}`, ...needs, ...waitsFor.map(({ detail }) => detail)].join('; ') };
 }
 
-async function taken(held: HeldWork, { ask }: ToolCall, lead = 'You hold'): Promise<ToolOutcome> {
+const handOverOf = async (work: string, ask: Asker): Promise<string | undefined> =>
+  (await noteAt(ask, handOverKey(work)).catch(unless('forbidden')))?.text;
+
+const taken = async (held: HeldWork, { ask }: ToolCall, lead?: string): Promise<ToolOutcome> =>
+  await shown(held, await handOverOf(held.taskId, ask), ask, lead);
+
+/** `left` is the note of its last hand-over. */
+async function shown(held: HeldWork, left: string | undefined, ask: Asker, lead = 'You hold'): Promise<ToolOutcome> {
   const { taskId, type, title, error } = held;
-  const left = await noteAt(ask, handOverKey(taskId)).catch(unless('forbidden'));
-  const notes = [...(error === undefined ? [] : [`an earlier attempt failed: ${error}`]), ...(left === undefined ? [] : [left.text])];
+  const notes = [...(error === undefined ? [] : [`an earlier attempt failed: ${error}`]), ...(left === undefined ? [] : [left])];
   const lack = held.after.some(({ omitted }) => omitted) ? ' Long results in `after` are omitted: see `read` there.' : '';
   const begun = hasSavedWork(held) ? ' It was begun: go on from `saved` and `steps`.' : '';
   return {
