@@ -77,3 +77,6 @@ export const pause = (timers: Pick<Timers, 'after'>, ms: number, ...signals: rea
 /** Resolves when the requests of this turn have left, also those that its promises have yet to make. */
 export const afterSending = (timers: Pick<Timers, 'defer'>): Promise<void> =>
   new Promise((resolve) => timers.defer(() => timers.defer(resolve)));
+
+/** The pause of a poll. It begins short and grows by half, so it adds at most about half to the time that has passed. */
+export const pauseAfterLooks = (looks: number, maxMs: number): number => Math.min(maxMs, 5 * 1.5 ** looks);

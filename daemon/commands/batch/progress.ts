@@ -1,3 +1,4 @@
+import { pauseAfterLooks } from '../../../src/client/timers.ts';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { counted } from '../../../src/core/words.ts';
@@ -14,7 +15,7 @@ import type { Session } from '../../cli/session.ts';
 import { DetachedWorker } from '../../machine/workers.ts';
 import { noteUnchanged } from './changes.ts';
 
-/** Time between two looks at a batch, and between two lines in a log. */
+/** Longest time between two looks at a batch, and the time between two lines in a log. */
 const [lookMs, logMs] = [250, 10_000];
 /** The pace is that of so many last changes. */
 const maxSamples = 200;
@@ -158,11 +159,13 @@ async function followed(
   endMs: number,
   isOver: (batch: BatchAnswer) => boolean,
 ): Promise<BatchAnswer> {
-  for (let idleLooks = 0; ; await pause(lookMs, session.context.interrupt)) {
+  let idleLooks = 0;
+  for (let looks = 0; ; await pause(pauseAfterLooks(looks++, lookMs), session.context.interrupt)) {
     const batch = await readBatch(id, session);
     line.show(batch);
     if (isOver(batch)) return batch;
     if (performance.now() >= endMs) throw new CliError(exitCodes.timeout, `batch ${id} is still ${batch.state}`);
+    if (pauseAfterLooks(looks, lookMs) < lookMs) continue;
     idleLooks = batch.counts.running === 0 ? idleLooks + 1 : 0;
     if (idleLooks < looksPerReason) continue;
     idleLooks = 0;

@@ -3,7 +3,7 @@ import { maxPayloadLength } from '../../state/bounds.ts';
 import type { BatchState, RowCounts } from '../../tasks/batches.ts';
 import type { FailedState, TaskState } from '../../tasks/task.ts';
 import { inPath, jsonOf } from '../arguments.ts';
-import { pause } from '../timers.ts';
+import { pause, pauseAfterLooks } from '../timers.ts';
 import type { CallOptions, ReadOptions, TaskRecord, TaskSubmission, Usage, WriteOptions } from '../types.ts';
 import { patientReadMs, type Requester } from './requester.ts';
 import { ColumnFinder, feedRows, roomWaitMs, type TakenRows } from './row-feed.ts';
@@ -84,8 +84,8 @@ interface SubmitOptions extends Abortable {
   readonly batchBudget?: Usage;
 }
 
-/** Time between two looks at a batch that is awaited. */
-const lookMs = 500;
+/** Longest time between two looks at a batch that is awaited. */
+const maxLookMs = 500;
 
 const pathOf = (id: string, rest = ''): string => `/v1/batches/${inPath(id)}${rest}`;
 
@@ -101,10 +101,10 @@ export const batchCalls = (via: Requester) => ({
   list: (options: ReadOptions = {}): AsyncGenerator<BatchRecord> => via.list('/v1/batches', options),
   /** Waits until all rows have ended, however long it takes and even if nodes fail meanwhile. */
   async wait(id: string, { signal }: Abortable = {}): Promise<BatchRecord> {
-    for (;;) {
+    for (let looks = 0; ; looks++) {
       const batch = await via.patiently(signal, () => via.get<BatchRecord>(pathOf(id), { signal, timeoutMs: patientReadMs }));
       if (batch.state === 'ended') return batch;
-      await pause(via.surroundings, lookMs, signal, via.closed);
+      await pause(via.surroundings, pauseAfterLooks(looks, maxLookMs), signal, via.closed);
     }
   },
   /** The rows in their order. @throws QuorateError `unavailable` after the last one, if the history has gaps. */
