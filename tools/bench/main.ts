@@ -16,6 +16,7 @@ import { addRatioBenches } from './ratios.ts';
 import type { CallsFlags } from './calls.ts';
 import type { StepsFlags } from './steps.ts';
 import { addUpgradeBench } from './upgrade.ts';
+import { addWidthBench } from './width/width.ts';
 import { addWorkbookBench } from './workbook.ts';
 import type { CompareFlags } from './compare.ts';
 import type { DoorsFlags } from './doors.ts';
@@ -88,6 +89,7 @@ function createTools(main: Context): Command {
   addFootprintBench(bench, context, isJson);
   addConnectionsBench(bench, context, isJson);
   addFleetBench(bench, context, isJson);
+  addWidthBench(bench, context, isJson);
   addWorkbookBench(bench, context, isJson);
   addHistoryBench(bench, context, isJson);
   addComparisons(bench, context, isJson);
