@@ -12,7 +12,7 @@ from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, Literal, Protocol, TypeVar, overload
 
-from ._client import _BATCH_LOOK, Client, _has_ended
+from ._client import Client, _batch_pause, _has_ended
 from ._definitions import TaskDefinition, _Payload, _Returned
 from ._encoding import _path
 from ._locks import HeldLock, _AsyncLockBlock, _LockBlock
@@ -161,9 +161,9 @@ class AsyncClient:
         return task
 
     async def wait_batch(self, id: str, timeout: float = math.inf) -> Record:
-        end = _now() + timeout
-        while not _has_ended(batch := await self.batch(id), end, "batch"):
-            await asyncio.sleep(_BATCH_LOOK)
+        start = _now()
+        while not _has_ended(batch := await self.batch(id), start + timeout, "batch"):
+            await asyncio.sleep(_batch_pause(start))
         return batch
 
     def lock(

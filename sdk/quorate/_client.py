@@ -18,7 +18,7 @@ from urllib.parse import quote
 
 from ._bulk import _BulkSubmission
 from ._definitions import TaskDefinition, _Payload, _Returned, _submission_of
-from ._encoding import _MAX_BODY_BYTES, _MAX_LISTED, _json_body, _json_text, _path, _target
+from ._encoding import _MAX_BODY_BYTES, _MAX_LISTED, _json_body, _json_length, _json_text, _path, _target
 from ._errors import QuorateError, _is_absence
 from ._joined_submissions import _JoinedSubmissions
 from ._keys import KeyChange, _body_of_change
@@ -50,10 +50,10 @@ _RERUN_FIELDS = (
     *("prompt", "answerSchema", "to"),
     *("race", "agree", "agreeOn"),
 )
-_MAX_PAYLOAD_BYTES = 256 * 1024
+_MAX_PAYLOAD_LENGTH = 256 * 1024
 # The most for a write that is not repeated. A socket takes no infinite timeout.
 _LONGEST_ANSWER = 86400.0
-# Time between two looks at a batch.
+# Longest time between two looks at a batch.
 _BATCH_LOOK = 0.25
 _T = TypeVar("_T")
 
@@ -376,8 +376,12 @@ class Client:
         """
         texts = [_json_text(row) for row in payloads]
         rows, sizes = [json.loads(text) for text in texts], [len(text.encode()) for text in texts]
-        if not rows or max(sizes) > _MAX_PAYLOAD_BYTES:
-            raise ValueError(f"a batch needs payloads, each of at most {_MAX_PAYLOAD_BYTES // 1024} KiB")
+        if not rows:
+            raise ValueError("a batch needs payloads")
+        for number, (text, size) in enumerate(zip(texts, sizes), 1):
+            if size > _MAX_PAYLOAD_LENGTH and (length := _json_length(text)) > _MAX_PAYLOAD_LENGTH:
+                excess = f"has {length} characters of JSON; the limit is {_MAX_PAYLOAD_LENGTH}"
+                raise QuorateError("too_large", f"the payload of row {number} {excess}", 413)
         is_table = all(isinstance(row, dict) for row in rows)
         columns = list(dict.fromkeys(str(name) for row in rows for name in row)) if is_table else []
         body = {"task": _fields(type=type, **fields), "columns": columns, "total": len(rows)}
@@ -386,7 +390,7 @@ class Client:
         sent = 0
         while True:
             fitting = sum(size <= _MAX_BODY_BYTES // 2 for size in accumulate(sizes[sent : sent + _MAX_LISTED]))
-            body["payloads"] = rows[sent : sent + fitting]
+            body["payloads"] = rows[sent : sent + max(1, fitting)]
             try:
                 answer = self.request("POST", _path("batches", id, "/rows"), body, wait=1)
             except QuorateError as error:
@@ -404,9 +408,9 @@ class Client:
 
     def wait_batch(self, id: str, timeout: float = math.inf) -> Record:
         """Returns the batch when all its rows have ended. Raises TimeoutError after `timeout` seconds."""
-        end = _now() + timeout
-        while not _has_ended(batch := self.batch(id), end, "batch"):
-            time.sleep(_BATCH_LOOK)
+        start = _now()
+        while not _has_ended(batch := self.batch(id), start + timeout, "batch"):
+            time.sleep(_batch_pause(start))
         return batch
 
     def results(self, batch: str, *, state: str | None = None) -> Iterator[Record]:
@@ -638,6 +642,11 @@ def _queue_settings(settings: Mapping[str, Any], is_budget: bool = False) -> dic
         spelt[name]: _queue_settings(value, name == "budget") if isinstance(value, Mapping) else value
         for name, value in settings.items()
     }
+
+
+def _batch_pause(start: float) -> float:
+    """The pause adds at most about half to the time since the start, so a short batch ends soon."""
+    return min(_BATCH_LOOK, 0.005 + (_now() - start) / 2)
 
 
 def _has_ended(task: Record, end: float, kind: str = "task") -> bool:

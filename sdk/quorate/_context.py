@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 from ._definitions import TaskDefinition, _Given, _Payload, _Returned
 from ._encoding import _path, _text
-from ._errors import QuorateError
+from ._errors import QuorateError, _RefusedFileError
 from ._nodes import _Nodes
 from ._output import _Output
 from ._patience import _DRIFT, _STOP, _patient_interval
@@ -227,7 +227,7 @@ class Context:
         """
         data = content.encode() if isinstance(content, str) else bytes(memoryview(content))
         if len(data) > _MAX_ATTACHED_BYTES:
-            raise QuorateError("too_large", f"file {name} has {len(data)} bytes; the limit is 8 MiB", 413)
+            raise _RefusedFileError("too_large", f"file {name} has {len(data)} bytes; the limit is 8 MiB", 413)
         if self._nodes is None:
             raise RuntimeError("only the context that a worker has made can attach files")
         path = _path("tasks", self._task.id, f"/files/{quote(name, safe='')}?fence={self.fence}")
@@ -236,6 +236,8 @@ class Context:
             try:
                 return self._nodes.ask("PUT", path, data, _TRANSFER)
             except QuorateError as error:
+                if error.code in ("too_large", "invalid_argument"):
+                    raise _RefusedFileError(error.code, error.detail, error.status, error.data) from error
                 failures += 1
                 if not error.is_temporary or _now() >= end or not self.sleep(_pause(failures)):
                     raise

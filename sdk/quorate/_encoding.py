@@ -120,6 +120,17 @@ def _path_to_flaw(value: Any) -> Iterator[str]:
 
 def _json_body(body: Any) -> bytes:
     data = _json_text(body).encode()
-    if len(data) > _MAX_BODY_BYTES:
+    # A node reads no more than this, and counts an escape of six bytes as one.
+    if len(data) > 6 * (_MAX_BODY_BYTES + 16 * 1024):
         raise QuorateError("too_large", f"the request is {len(data) // 1024} KiB; the limit is 1024 KiB", 413)
     return data
+
+
+def _node_number(text: str) -> float:
+    """A number with a fraction or an exponent, as a node writes it: 2.0 is 2."""
+    return int(Decimal(text)) if float(text).is_integer() and abs(float(text)) < 1e21 else float(text)
+
+
+def _json_length(text: str) -> int:
+    """The length that a node counts for this JSON: in units of UTF-16, without spaces and needless escapes."""
+    return len(_dumps(json.loads(text, parse_float=_node_number), separators=(",", ":")).encode("utf-16-le")) // 2

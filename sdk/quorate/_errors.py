@@ -44,6 +44,10 @@ class Fatal(Exception):
     """
 
 
+class _RefusedFileError(QuorateError, Fatal):
+    """Raised by `attach` for a file that no attempt may have."""
+
+
 class TaskFailedError(Fatal):
     """Raised for a call whose task has not succeeded. `task` is its id, and `state` dead, cancelled or expired."""
 

@@ -6,10 +6,9 @@ import contextlib
 import json
 import re
 from collections.abc import Iterator
-from decimal import Decimal
 from typing import Any
 
-from ._encoding import _json_text
+from ._encoding import _json_length, _json_text, _node_number
 from ._errors import Fatal
 
 _MAX_VALUE_LENGTH = 256 * 1024
@@ -25,7 +24,7 @@ def _details_of(error: Exception) -> dict[str, Any] | None:
         with contextlib.suppress(Fatal):
             # A node refuses an integer that doesn't fit into a float, and with it the whole step.
             text = json.dumps({**details, name: _after_json(name, value)})
-            if len(text) <= _MAX_DETAILS_LENGTH:
+            if _json_length(text) <= _MAX_DETAILS_LENGTH:
                 details = json.loads(text, parse_int=lambda digits: int(digits) if abs(int(digits)) < 2**53 else digits)
     return details or None
 
@@ -49,9 +48,6 @@ def _fatal_if_invalid(what: str) -> Iterator[None]:
 def _after_json(what: str, value: Any) -> Any:
     """The value as later runs get it: a tuple is a list, 2.0 is 2, and keys that are numbers come first, sorted."""
 
-    def number(text: str) -> float:
-        return int(Decimal(text)) if float(text).is_integer() and abs(float(text)) < 1e21 else float(text)
-
     def place(field: tuple[str, Any]) -> int:
         """A node orders the fields of an object as JavaScript does."""
         last = 2**32 - 1
@@ -59,6 +55,6 @@ def _after_json(what: str, value: Any) -> Any:
 
     with _fatal_if_invalid(what):
         text = _json_text(value, separators=(",", ":"))
-        if (length := len(text.encode("utf-16-le")) // 2) > _MAX_VALUE_LENGTH:
+        if (length := _json_length(text)) > _MAX_VALUE_LENGTH:
             raise ValueError(f"the value has {length} characters of JSON; the limit is {_MAX_VALUE_LENGTH}")
-        return json.loads(text, parse_float=number, object_pairs_hook=lambda fields: dict(sorted(fields, key=place)))
+        return json.loads(text, parse_float=_node_number, object_pairs_hook=lambda each: dict(sorted(each, key=place)))

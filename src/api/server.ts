@@ -5,7 +5,7 @@ import { anyAnswer } from '../contract/answers/general.ts';
 import { noQuery } from '../contract/requests/general.ts';
 import { asBuffer, bytesType } from '../core/bytes.ts';
 import { codeOf, QuorateError } from '../core/errors.ts';
-import { parsedBytesOf } from '../core/json-text.ts';
+import { parsedBytesOf, unescapedBytesOf } from '../core/json-text.ts';
 import type { Logger } from '../core/logger.ts';
 import { parseJson } from '../core/parse-json.ts';
 import { systemTimers } from '../core/system-time.ts';
@@ -33,7 +33,7 @@ import { openApi } from './openapi.ts';
 import { type BrowserGuard, browserGuard, type BrowserRules, mayBeEmbedded, notEmbedded } from './port/access.ts';
 import { backlog, clientServer, closeIfUnread, closeServer, refuseBroken, renewTls, type Tls } from './port/client-port.ts';
 import { NodeDrain } from './port/node-drain.ts';
-import { maxBodyBytes, OpenRequests, smallBodyBytes } from './port/open-requests.ts';
+import { maxBodyBytes, maxEscapedBodyBytes, OpenRequests, smallBodyBytes } from './port/open-requests.ts';
 import type { Fetch } from './port/own-certificate.ts';
 import { canTellOwners, SocketOwners } from './port/socket-owners.ts';
 import { sourceOf } from './port/source.ts';
@@ -206,7 +206,7 @@ async function routesOf(
 
 const newApp = (guard: BrowserGuard, tls: Tls | undefined): FastifyInstance =>
   fastify({
-    bodyLimit: maxBodyBytes,
+    bodyLimit: maxEscapedBodyBytes,
     routerOptions: { maxParamLength },
     serverFactory: (handler) => clientServer(handler, {}, tls),
     schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
@@ -250,7 +250,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
     app.route({
       method: each.method,
       url: each.path,
-      bodyLimit: each.maxUploadBytes ?? maxBodyBytes,
+      bodyLimit: each.maxUploadBytes ?? maxEscapedBodyBytes,
       exposeHeadRoute: each.method === 'GET' && each.isStream !== true,
       ...(access.asksFor(each.needs)
         ? {
@@ -368,6 +368,8 @@ function acceptJson(
     const read = (): void => {
       if (body.length === 0) return done(null, undefined);
       if (uploads.has(request.routeOptions.url)) return done(null, body);
+      if (body.length > maxBodyBytes && unescapedBytesOf(body) > maxBodyBytes)
+        return done(Object.assign(new Error('the body is too large'), { statusCode: 413 }));
       try {
         const text = utf8.decode(body);
         const bytes = parsedBytesOf(text);
@@ -541,8 +543,11 @@ function answerStrays(app: FastifyInstance, node: NodeService, routes: readonly 
       logger.error({ error: error.stack ?? error.message, path: request.url }, 'request failed');
       return sendProblem(reply, problem(500, 'internal', 'the node failed to answer; its log says why'));
     }
-    if (status === 413)
-      return sendProblem(reply, problem(413, 'too_large', `the body is too large; the limit is ${request.routeOptions.bodyLimit} bytes`));
+    if (status === 413) {
+      const { bodyLimit } = request.routeOptions;
+      const limit = bodyLimit === maxEscapedBodyBytes ? maxBodyBytes : bodyLimit;
+      return sendProblem(reply, problem(413, 'too_large', `the body is too large; the limit is ${limit} bytes`));
+    }
     if (request.routeOptions.url === '/a2a') return reply.code(200).send(new A2aError('PARSE_ERROR', error.message).responseTo(null));
     return sendProblem(reply, problem(status, 'invalid_argument', error.message));
   });

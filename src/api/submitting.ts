@@ -200,9 +200,9 @@ export function withoutIndex(error: unknown): CommandResult {
 
 /** @throws QuorateError if the payload is too large. */
 export function checkPayload(payload: unknown, path: string): void {
-  if (Buffer.byteLength(JSON.stringify(payload)) > maxPayloadLength)
+  if (JSON.stringify(payload).length > maxPayloadLength)
     throw new QuorateError(
-      failure('too_large', `body ${path}: too large; the limit is ${maxPayloadLength} bytes of JSON`, { path, in: 'body' }),
+      failure('too_large', `body ${path}: too large; the limit is ${maxPayloadLength} characters of JSON`, { path, in: 'body' }),
     );
 }
 

@@ -1,11 +1,12 @@
 import { hash } from 'node:crypto';
 import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
 import { flawOfValues, type ValueChanges } from '../core/agent-values.ts';
-import { failure, messageOf, QuorateError } from '../core/errors.ts';
+import { failure, type FailureCode, messageOf, QuorateError } from '../core/errors.ts';
 import { type AgentId, agentId, type TaskId, taskId } from '../core/ids.ts';
 import { exactJsonOf, hiddenContentOf } from '../core/json-value.ts';
 import { isObject } from '../core/object-of.ts';
-import { maxKeyLength, maxPayloadLength, maxValueLength } from '../state/bounds.ts';
+import { maxKeyLength, maxPayloadLength } from '../state/bounds.ts';
+import { checkValueSize } from '../state/input-rules.ts';
 import type { CommandOf } from '../state/commands.ts';
 import { Flaw } from '../state/field.ts';
 import type { LockGrant } from '../state/locking.ts';
@@ -193,7 +194,13 @@ export function checkChange(change: KeyChange): void {
   checkFields('change', change, changeFields);
   checkKeyName(key);
   checkWrite({ ifVersion });
-  if (value !== undefined) checkLength(`value of ${key}`, value, maxValueLength);
+  if (value !== undefined) checkKeyValue(key, value);
+}
+
+/** @throws QuorateError if the value is too large or not valid text. */
+export function checkKeyValue(key: string, value: string): void {
+  checkLength(`value of ${key}`, value, Infinity);
+  checkValueSize(key, value);
 }
 
 /** @throws QuorateError for an unknown field: untyped programs may misspell one, and would get its default. */
@@ -225,18 +232,21 @@ export function jsonOf(what: string, value: unknown, maxLength: number): string 
   }
 }
 
-export const checkKeyName = (key: string): void => checkLength('key', key, maxKeyLength);
+export const checkKeyName = (key: string): void => checkShortText('key', key, maxKeyLength);
+
+/** For names and notes, which a node refuses as invalid if they are too long. @throws QuorateError */
+export const checkShortText = (what: string, text: unknown, max: number): void => checkLength(what, text, max, 'invalid_argument');
 
 /** Half of a surrogate pair, as `slice` may leave of an emoji. It would be stored as three other characters. */
 const halfPair = /\p{Cs}/u;
 
 /** @throws QuorateError if the value is too long or not valid text: untyped programs may pass anything. */
-export function checkLength(what: string, text: unknown, max: number): void {
+export function checkLength(what: string, text: unknown, max: number, code: FailureCode = 'too_large'): void {
   if (typeof text !== 'string')
     throw new QuorateError(failure('invalid_argument', `the ${what.slice(0, 200)} must be text, not ${typeof text}`));
   const kib = (length: number): string => (length < 4096 ? `${length} characters` : `${Math.ceil(length / 1024)} KiB`);
   if (text.length > max)
-    throw new QuorateError(failure('too_large', `the ${what.slice(0, 200)} is ${kib(text.length)}; the limit is ${kib(max)}`));
+    throw new QuorateError(failure(code, `the ${what.slice(0, 200)} is ${kib(text.length)}; the limit is ${kib(max)}`));
   if (halfPair.test(text)) throw new QuorateError(failure('invalid_argument', `the ${what.slice(0, 200)} has half of a surrogate pair`));
 }
 

@@ -92,7 +92,7 @@ export interface TaskSubmission {
   readonly id?: string | undefined;
   /** Selects the worker's handler. */
   readonly type: string;
-  /** Any JSON value, up to 256 KiB; null when absent. */
+  /** Any JSON value, up to 256 Ki characters; null when absent. */
   readonly payload?: unknown;
   /** Capabilities that an agent must have. */
   readonly requires?: readonly string[] | undefined;

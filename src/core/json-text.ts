@@ -71,5 +71,21 @@ export function parsedBytesOf(text: string): number {
   return bytes;
 }
 
+/** The size of JSON if each escape were the character that it stands for, in UTF-8. */
+export function unescapedBytesOf(json: Uint8Array): number {
+  let bytes = 0;
+  for (let at = 0; at < json.length; at++) {
+    bytes++;
+    if (json[at] !== 0x5c || json[++at] !== 0x75) continue;
+    let unit = 0;
+    for (const end = at + 4; at < end;) unit = 16 * unit + hexValueOf(json[++at] ?? 0);
+    // Half of a surrogate pair takes two of the pair's four bytes.
+    if (unit >= 0x80) bytes += unit < 0x8_00 || (unit >= 0xd8_00 && unit <= 0xdf_ff) ? 1 : 2;
+  }
+  return bytes;
+}
+
+const hexValueOf = (digit: number): number => (digit & 0x0f) + (digit > 0x39 ? 9 : 0);
+
 /** The size of JSON for the limit of an answer, which parses it and serializes it again. */
 export const weightOfJson = (text = ''): number => text.length + parsedBytesOf(text);

@@ -15,8 +15,8 @@ export interface BridgeOptions extends Pick<McpDoor, 'cluster' | 'tools' | 'vers
   readonly warn: (text: string) => void;
 }
 
-/** Limit of a message: twice what a node takes. */
-const maxLineLength = 2 * 1024 * 1024;
+/** Limit of a message: more than a node takes, even if all its characters are escaped. */
+const maxLineLength = 7 * 1024 * 1024;
 /** Limit of the requests that are not answered yet. */
 const maxOpen = 64;
 

@@ -5,6 +5,7 @@ import { dayMs } from '../core/dates.ts';
 export const maxKeyLength = 1024;
 /** False for `.` and `..`: URL parsers remove these path segments, however they are escaped. */
 export const isReachableKey = (key: string): boolean => key !== '.' && key !== '..';
+/** A key's value. The interfaces count its bytes in UTF-8, because a command has no room for more. */
 export const maxValueLength = 1024 * 1024;
 /** Time to live of a key. */
 export const keyTtlMs = { min: 100, max: 365 * 86_400_000 };

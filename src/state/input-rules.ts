@@ -1,10 +1,11 @@
 import { nearest } from '../core/edit-distance.ts';
+import { failure, QuorateError } from '../core/errors.ts';
 import { capabilitiesFor, hasInstructions, type Instructions, instructionCapabilities } from '../core/instructions.ts';
 import { isObject } from '../core/object-of.ts';
 import { jsonIn } from '../core/parse-json.ts';
 import { fieldsOfSchema } from '../core/schema-fields.ts';
 import type { TaskOptions } from '../tasks/task-options.ts';
-import { maxNameLength } from './bounds.ts';
+import { maxNameLength, maxValueLength } from './bounds.ts';
 import type { Submission } from './work-fields.ts';
 
 // Rules for the input of clients that the `check`s of several commands share. The schemas of HTTP use them too, so that
@@ -66,4 +67,12 @@ function unknownComparedField({ agreeOn, answerSchema }: TaskOptions): string | 
   if (unknown === undefined || names.length === 0) return undefined;
   const near = nearest(unknown, names);
   return `the answer has no field ${unknown} to agree on; ${near === undefined ? `it has ${names.join(', ')}` : `did you mean ${near}?`}`;
+}
+
+/** @throws QuorateError if no key can have this value. */
+export function checkValueSize(key: string, value: string): void {
+  const bytes = 3 * value.length > maxValueLength ? Buffer.byteLength(value) : 0;
+  if (bytes <= maxValueLength) return;
+  const sizes = `${Math.ceil(bytes / 1024)} KiB; the limit is ${maxValueLength / 1024} KiB`;
+  throw new QuorateError(failure('too_large', `the value of ${key.slice(0, 200)} is ${sizes}`));
 }

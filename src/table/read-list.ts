@@ -65,13 +65,10 @@ async function checked(name: string, { read, finish }: ListRows, note: Remark): 
 }
 
 function checkSize(name: string, { line, value }: ListRow): void {
-  const text = JSON.stringify(value);
-  // A code unit takes at most three bytes.
-  if (3 * text.length <= maxPayloadLength) return;
-  const bytes = new TextEncoder().encode(text).length;
-  if (bytes > maxPayloadLength)
+  const { length } = JSON.stringify(value);
+  if (length > maxPayloadLength)
     throw new ListError(
-      `${name}: the payload of line ${line} is ${Math.ceil(bytes / 1024)} KiB; the limit is ${maxPayloadLength / 1024} KiB`,
+      `${name}: the payload of line ${line} is ${Math.ceil(length / 1024)} KiB; the limit is ${maxPayloadLength / 1024} KiB`,
       'hand over a path or URL in place of large data',
     );
 }

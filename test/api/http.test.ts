@@ -589,7 +589,7 @@ describe('api: HTTP, as the contract says', function () {
   }
 
   it('names the limit of a body', async () => {
-    expect((await call('PUT', '/v1/kv/x', ' '.repeat(1024 * 1024 + 1))).body['detail']).to.include('the limit is 1048576 bytes');
+    expect((await call('PUT', '/v1/kv/x', ' '.repeat(1040 * 1024 + 1))).body['detail']).to.include('the limit is 1064960 bytes');
   });
 
   it('names the field that is wrong, and the methods that are right', async () => {

@@ -7,9 +7,13 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { systemClock } from '../../core/system-time.ts';
 import { Room, Share } from '../../intake/room.ts';
 import type { Interruption } from '../../node/service.ts';
+import { maxCommandBytes } from '../../wire/limits.ts';
 import { problemOf, type Problem } from '../problem.ts';
 
-export const maxBodyBytes = 1024 * 1024;
+/** A body without its escapes. It has room for the largest command, and for the names of that command's fields. */
+export const maxBodyBytes = maxCommandBytes + 8 * 1024;
+/** A body as it is sent. The escape of one byte may take six, and programs choose for themselves what they escape. */
+export const maxEscapedBodyBytes = 6 * maxBodyBytes;
 /** Limit on the total size of request bodies not yet answered and responses not yet read. */
 const maxOpenBytes = 256 * 1024 * 1024;
 /**

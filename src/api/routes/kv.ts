@@ -15,6 +15,7 @@ import {
 import { failure, QuorateError } from '../../core/errors.ts';
 import { searchFor } from '../../core/search.ts';
 import type { NodeService, Page } from '../../node/service.ts';
+import { checkValueSize } from '../../state/input-rules.ts';
 import type { KeyEntry, KeyValue } from '../../state/key-value.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { fitting } from '../views.ts';
@@ -63,6 +64,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
     body: keyBody,
     answers: { 200: writtenKeyAnswer },
     handle: async ({ params: { '*': key }, body: { value, ifVersion, ttlMs, ifHeld }, idempotencyKey, submit }) => {
+      checkValueSize(key, value);
       const { index } = resultOf(await submit({ op: 'PutKey', key, value, ifVersion, ttlMs, ifHeld }, idempotencyKey));
       return { headers: indexHeader(index), body: { key, version: index, index } };
     },
@@ -127,6 +129,7 @@ export const kvRoutes = (node: NodeService): Route[] => [
     body: transactionBody,
     answers: { 200: indexAnswer },
     handle: async ({ body, idempotencyKey, submit }) => {
+      for (const { key, value = '' } of body.changes) checkValueSize(key, value);
       const changes = body.changes.map((change) => ({ value: undefined, ifVersion: undefined, ...change }));
       const { index } = resultOf(await submit({ op: 'TransactKeys', changes, ifHeld: body.ifHeld }, idempotencyKey));
       return { headers: indexHeader(index), body: { index } };

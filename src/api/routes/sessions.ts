@@ -7,6 +7,7 @@ import { checkJsonText, weightOfJson } from '../../core/json-text.ts';
 import { sessionPrefix } from '../../core/session-keys.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
 import type { KeyEntry } from '../../state/key-value.ts';
+import { checkValueSize } from '../../state/input-rules.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { shownJson } from '../text.ts';
 import { fitting } from '../views.ts';
@@ -52,6 +53,7 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     answers: { 200: lifeAnswer },
     handle: async ({ params: { id }, body: { ttlMs, ifVersion, ...body }, idempotencyKey, submit }) => {
       const [key, value] = [sessionPrefix + id, JSON.stringify(body.data)];
+      checkValueSize(key, value);
       const { index: version } = resultOf(await submit({ op: 'PutKey', key, value, ifVersion, ttlMs }, idempotencyKey));
       return { headers: indexHeader(version), body: { id, version, expiresInMs: ttlMs } };
     },

@@ -1,6 +1,6 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { lockBounds } from '../../state/bounds.ts';
-import { checkFields, checkLength, checkLockName } from '../arguments.ts';
+import { checkFields, checkLockName, checkShortText } from '../arguments.ts';
 import type { Requester } from './requester.ts';
 import { checkLimits, limit } from '../timers.ts';
 import { OwnTicket, type TicketRequest } from './own-ticket.ts';
@@ -134,8 +134,8 @@ function requestOf(name: string, options: LockOptions, processName: string | und
   checkLimits({ signal, timeoutMs: waitMs }, 'waitMs');
   checkRange('slots', slots, 1, lockBounds.tickets);
   checkRange('ttlMs', ttlMs, lockBounds.minTtlMs, lockBounds.maxTtlMs);
-  if (owner !== undefined) checkLength('owner', owner, lockBounds.ownerLength);
-  if (value !== undefined) checkLength('value of the lock', value, lockBounds.valueLength);
+  if (owner !== undefined) checkShortText('owner', owner, lockBounds.ownerLength);
+  if (value !== undefined) checkShortText('value of the lock', value, lockBounds.valueLength);
   return { lock: name, slots, ttlMs, queues: waitMs > 0, owner, value };
 }
 

@@ -1,10 +1,9 @@
 import { failure, QuorateError } from '../../core/errors.ts';
-import { maxValueLength } from '../../state/bounds.ts';
 import type { LockGrant } from '../../state/locking.ts';
 import {
   checkChange,
   checkKeyName,
-  checkLength,
+  checkKeyValue,
   checkTransaction,
   checkVersion,
   checkWrite,
@@ -99,7 +98,7 @@ export const keyCalls = (via: Requester) => ({
   put: (key: string, value: string, options: PutOptions = {}): Promise<{ version: number }> =>
     via.call(options, () => {
       checkKeyName(key);
-      checkLength(`value of ${key}`, value, maxValueLength);
+      checkKeyValue(key, value);
       checkWrite(options, 'ttlMs');
       const { ifVersion, ttlMs } = options;
       return {

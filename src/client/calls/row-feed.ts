@@ -3,7 +3,7 @@ import { isObject } from '../../core/object-of.ts';
 import { inputBounds } from '../../state/bounds.ts';
 import { maxTasksPerCommand } from '../../tasks/task.ts';
 
-/** Bytes of payloads from which a request is full. With one more, and the columns, it has under 1 MiB. */
+/** Bytes of the payloads in one request, unless it has only one. This leaves room for the columns and the prompt. */
 const fullBytes = 400_000;
 
 /** How long one request waits for room in the queue. */
@@ -55,10 +55,14 @@ async function* partsOf(payloads: PayloadList['payloads'], cellsOf: PayloadList[
   let part: unknown[] = [];
   let bytes = 0;
   for await (const payload of payloads) {
-    bytes += encoder.encode(JSON.stringify(payload ?? null) + (JSON.stringify(cellsOf?.(payload)) ?? '')).length;
-    if (part.push(payload) < maxTasksPerCommand && bytes < fullBytes) continue;
-    yield part;
-    [part, bytes] = [[], 0];
+    const size = encoder.encode(JSON.stringify(payload ?? null) + (JSON.stringify(cellsOf?.(payload)) ?? '')).length;
+    if (part.length === maxTasksPerCommand || bytes + size > fullBytes) {
+      yield part;
+      part = [];
+      bytes = 0;
+    }
+    part.push(payload);
+    bytes += size;
   }
   yield part;
 }

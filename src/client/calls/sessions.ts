@@ -1,7 +1,8 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { checkJsonText } from '../../core/json-text.ts';
 import { sessionPrefix } from '../../core/session-keys.ts';
-import { isReachableKey, maxValueLength } from '../../state/bounds.ts';
+import { isReachableKey } from '../../state/bounds.ts';
+import { checkValueSize } from '../../state/input-rules.ts';
 import { orNone } from '../answers.ts';
 import { checkKeyName, jsonOf } from '../arguments.ts';
 import type { ReadOptions } from '../types.ts';
@@ -27,7 +28,8 @@ function keyOf(id: string): string {
 
 /** A node takes any text for a key. If it can't read that as JSON, a read of the session returns the text. */
 function textOf(id: string, data: unknown): string {
-  const text = jsonOf(`data of ${id}`, data, maxValueLength);
+  const text = jsonOf(`data of ${id}`, data, Infinity);
+  checkValueSize(id, text);
   try {
     checkJsonText(text);
   } catch (error) {

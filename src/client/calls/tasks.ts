@@ -9,7 +9,7 @@ import type { SingleCommand } from '../../state/commands.ts';
 import { keyConflict } from '../../state/submission.ts';
 import { isTerminal } from '../../tasks/task.ts';
 import { failedWith, ofKind } from '../answers.ts';
-import { checkLength, checkPurge, checkUsage, copied, inPath, jsonOf, submission, taskNamed } from '../arguments.ts';
+import { checkLength, checkPurge, checkShortText, checkUsage, copied, inPath, jsonOf, submission, taskNamed } from '../arguments.ts';
 import type {
   AttemptOptions,
   ClaimedTask,
@@ -257,8 +257,8 @@ async function askForEnd(via: Requester, id: string, signal: AbortSignal | undef
 /** The optional fields at the end of a `tbeat`. @throws QuorateError if one is not valid. */
 function optionalBeatFields({ usage, note, output }: TaskBeatOptions): readonly unknown[] {
   if (usage !== undefined) checkUsage(usage);
-  if (note !== undefined) checkLength('note', note, maxProgressNoteLength);
-  if (output !== undefined) checkLength('output', output.text, maxOutputBytes);
+  if (note !== undefined) checkShortText('note', note, maxProgressNoteLength);
+  if (output !== undefined) checkShortText('output', output.text, maxOutputBytes);
   const fields = [usage && JSON.stringify(usage), note, output?.text, output?.offset].map((field) => field ?? null);
   return fields.slice(0, fields.findLastIndex((field) => field !== null) + 1);
 }

@@ -1,10 +1,12 @@
 import { renderTemplate } from '../../contract/template.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { pickTraceHeaders } from '../../core/trace-headers.ts';
 import { maxModelLength } from '../../state/bounds.ts';
 import { isOmitted } from '../../tasks/handed-texts.ts';
 import { handlerOptions, pickOptions } from '../../tasks/task-options.ts';
 import { defaultQueue } from '../../tasks/task.ts';
+import { failedWith } from '../answers.ts';
 import { flawOfOptions, type Names } from '../known-options.ts';
 import type { LoadedSteps } from '../calls/steps.ts';
 import type { QuorateClient } from '../client.ts';
@@ -12,7 +14,7 @@ import { type DefinedSubmission, taskTerms } from '../task-definition.ts';
 import { pause } from '../timers.ts';
 import type { AttachedFile } from '../types.ts';
 import type { Attempt, AttemptEvent } from './attempt.ts';
-import { FatalTaskError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
+import { FatalTaskError, RefusedFileError, type TaskContext, type TaskHandler, type WorkerTask } from './handler.ts';
 import type { Leases } from './leases.ts';
 import { type HandlerOutcome, outcomeOfResult, outcomeOfThrown } from './outcome.ts';
 import { asHandler } from './own-work.ts';
@@ -103,6 +105,7 @@ export class HandlerCall {
       try {
         return await this.#client.tasks.attach(taskId, fence, name, content, { signal });
       } catch (error) {
+        if (error instanceof QuorateError && failedWith(error, 'too_large', 'invalid_argument')) throw new RefusedFileError(error.failure);
         if (!this.#attempt.isPatient || !this.#attempt.isAtWork || !isTemporary(error, 'outage')) throw error;
       }
       await pause(this.#client.surroundings, lookMs, signal);

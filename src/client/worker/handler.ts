@@ -1,3 +1,4 @@
+import { QuorateError } from '../../core/errors.ts';
 import { type RestScope, restScopes } from '../../tasks/resting.ts';
 import type { HandlerOption } from '../../tasks/task-options.ts';
 import type { FailedState, TaskState } from '../../tasks/task.ts';
@@ -119,3 +120,9 @@ export class WorkerUnavailableError extends Error {
     this.scope = scope;
   }
 }
+
+/** The error of `attach` for a file that no attempt may have. */
+export class RefusedFileError extends QuorateError {}
+
+/** True for an error that every further attempt would meet again. */
+export const isFinalError = (thrown: unknown): boolean => thrown instanceof FatalTaskError || thrown instanceof RefusedFileError;

@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { maxErrorLength, maxNoteLength, maxRestMs, maxStackLength } from '../../state/bounds.ts';
 import type { RestRequest } from '../../tasks/resting.ts';
 import { jsonOf } from '../arguments.ts';
-import { FatalTaskError, WorkerUnavailableError } from './handler.ts';
+import { isFinalError, WorkerUnavailableError } from './handler.ts';
 import type { Surroundings } from '../surroundings.ts';
 
 /** The end of a handler. `json` is undefined if the result is not JSON. */
@@ -46,7 +46,7 @@ export function outcomeOfThrown(thrown: unknown, surroundings: Pick<Surroundings
 
 /** `Promise.any` throws the errors of all its calls together. If each is saved, a retry would meet them again. */
 const isFatal = (thrown: unknown): boolean =>
-  thrown instanceof FatalTaskError || (thrown instanceof AggregateError && thrown.errors.length > 0 && thrown.errors.every(isFatal));
+  isFinalError(thrown) || (thrown instanceof AggregateError && thrown.errors.length > 0 && thrown.errors.every(isFatal));
 
 /** A time that has passed, or was read from a missing header, is as good as none. */
 const restMsOf = (ms = 0): number | undefined => (ms > 0 ? Math.min(Math.ceil(ms), maxRestMs) : undefined);

@@ -11,7 +11,7 @@ import { type DefinedSubmission, type TaskDefinition, type TaskTerms, validated,
 import { pause } from '../timers.ts';
 import type { TaskSubmission, Usage } from '../types.ts';
 import type { AttemptReport } from './attempt.ts';
-import { FatalTaskError, TaskFailedError, WorkerUnavailableError } from './handler.ts';
+import { FatalTaskError, isFinalError, TaskFailedError, WorkerUnavailableError } from './handler.ts';
 import { LogbookCopy, type PlacedStep } from './logbook-copy.ts';
 import { outcomeOfThrown, shortenedText } from './outcome.ts';
 import { asWorker } from './own-work.ts';
@@ -331,7 +331,7 @@ export class StepRunner {
       try {
         result = await this.#call(name, run, attempt, policy?.timeoutMs);
       } catch (thrown) {
-        const attempts = thrown instanceof FatalTaskError ? attempt : policy?.attempts;
+        const attempts = isFinalError(thrown) ? attempt : policy?.attempts;
         // After a stop, the error may only say that the step was interrupted.
         if (attempts === undefined || signal.aborted || thrown instanceof WorkerUnavailableError) throw thrown;
         const { error } = outcomeOfThrown(thrown, client.surroundings);

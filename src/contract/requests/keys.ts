@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { isReachableKey, keyTtlMs, maxKeyChanges, maxKeyLength, maxValueLength } from '../../state/bounds.ts';
+import { isReachableKey, keyTtlMs, maxKeyChanges, maxKeyLength } from '../../state/bounds.ts';
 import { areOfDifferentKeys, changeRule, isOneChange } from '../../state/commands/transact-keys.ts';
 import { lockCondition } from './locks.ts';
 import { requestParts } from './parts.ts';
@@ -7,7 +7,7 @@ import { requestParts } from './parts.ts';
 const { index, count, duration, consistency, limit, cursor } = requestParts;
 
 const key = z.string().min(1).max(maxKeyLength).refine(isReachableKey, 'no URL can name this key');
-const keyValue = z.string().max(maxValueLength);
+const keyValue = z.string().describe('up to 1 MiB in UTF-8');
 export const keyParams = z.strictObject({ '*': key });
 
 export const keyTtl = z

@@ -43,7 +43,7 @@ export const writeNoteTool = mcpTool({
   effect: 'idempotent',
   input: z.strictObject({
     key,
-    text: z.string().max(65_536),
+    text: z.string(),
     ifVersion: z.number().min(0).optional().describe('only if it still has this version; 0: only if absent'),
   }),
   async run({ key: name, text, ifVersion }, { ask }) {

@@ -19,7 +19,7 @@ export const sayTool = mcpTool({
   needsAgent: true,
   input: z.strictObject({
     to: id.describe('an agent or a swarm'),
-    text: z.string().min(1).max(8192),
+    text: z.string().min(1),
     work: id.optional(),
     signal: id.optional().describe('then `to` is work'),
   }),

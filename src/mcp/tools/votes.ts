@@ -45,7 +45,7 @@ export const askVoteTool = waitingTool({
   effect: 'write',
   input: z.strictObject({
     subject: z.string().min(1).max(256),
-    details: z.string().max(8192).optional(),
+    details: z.string().optional(),
     options: z.array(z.string().min(1).max(64)).min(2).max(8).optional().describe('default: approve, reject'),
     by: z.enum(['cluster', 'person']).optional().describe('default: cluster'),
     waitSeconds: toolFields.seconds,

@@ -472,7 +472,7 @@ describe('client: much at once @slow', () => {
 
     const put = client.kv.put('k', 'v');
 
-    expect(await cluster.outcome(codes)).to.deep.equal(['too_large', 'too_large', 'too_large']);
+    expect(await cluster.outcome(codes)).to.deep.equal(['invalid_argument', 'too_large', 'too_large']);
     expect(await cluster.outcome(put)).to.have.property('version');
     expect(cluster.nodes.flatMap(({ sockets }) => sockets)).to.have.length(1);
     client.close();

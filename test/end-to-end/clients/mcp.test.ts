@@ -245,7 +245,7 @@ describe('end to end: MCP', function () {
 
   it('writes nothing but the protocol to stdout, whatever it reads', async () => {
     const call = { jsonrpc: '2.0', id: 2, method: 'tools/call', params: { name: 'notes', arguments: { key: 'none' } } };
-    const lines = ['{broken', '[]', 'x'.repeat(3_000_000), '', '{"jsonrpc":"2.0","id":1,"method":"nothing"}', JSON.stringify(call)];
+    const lines = ['{broken', '[]', 'x'.repeat(8_000_000), '', '{"jsonrpc":"2.0","id":1,"method":"nothing"}', JSON.stringify(call)];
 
     const { code, stdout, stderr } = await run(lines.join('\n'));
 
