@@ -213,7 +213,11 @@ class _Nodes:
 
     def _send(self, url: SplitResult, method: str, request: bytes, timeout: float, is_new: bool) -> Record:
         with self._lock:
-            connection = self._idle.pop() if self._idle and self._at == url and not is_new else None
+            connection = self._idle.pop() if self._idle and self._at == url else None
+        # The new one takes its place, or each DELETE would leave one more idle connection.
+        if connection is not None and is_new:
+            connection.close()
+            connection = None
         code = "unavailable"
         try:
             if connection is None:

@@ -43,7 +43,7 @@ worker.on("*")(lambda task, ctx: client.get(f"received/{ctx.fence}") is not None
 worker.run()`;
 
 describe('end to end: workers in Python with many quick tasks', () => {
-  it('lose no task and complete none twice when they and the leader are killed', async () => {
+  it('lose no task and complete none twice when they and the leader are killed @soak', async () => {
     const cluster = await ProcessCluster.up(3, ...steady);
     const workers = new Map<string, ChildProcess>();
     try {
