@@ -10,7 +10,7 @@ import { type GossipEntry, type Sibling, type WriterRole, write } from './entry.
 import { HybridClock } from './hybrid-clock.ts';
 import { gossipLimits } from './limits.ts';
 import { KnownMembers } from './known-members.ts';
-import type { DeltaMessage, DigestMessage, GossipMessage, OutgoingGossip, Range } from './messages.ts';
+import type { BatchMessage, DeltaMessage, DigestMessage, GossipMessage, OutgoingGossip, Range } from './messages.ts';
 import { batchId, FlushPace, UpdateOutbox } from './outbox.ts';
 import type { GossipReady, GossipVerdict } from './ready.ts';
 import { type GossipCounters, Refusals } from './refusals.ts';
@@ -63,8 +63,8 @@ const needPauseMs = 50;
  * "Gossip"). It takes writes and messages, and returns messages for single peers and batches for all members. The
  * driver's *carrier* spreads the batches. Anti-entropy repairs what the carrier loses, so all nodes converge.
  *
- * It keeps up to `gossipLimits.siblings` concurrent writes of a key, and accepts a batch only with its origin's
- * signature. It decides nothing: decisions go through the log.
+ * It keeps up to `gossipLimits.siblings` concurrent writes of a key, and accepts a batch only from its origin, or
+ * with its origin's signature. It decides nothing: decisions go through the log.
  */
 export class Gossip {
   readonly refusals: Refusals;
@@ -223,8 +223,8 @@ export class Gossip {
   /** Writes a key; `undefined` removes it. Returns false if key or value exceeds a limit, or the map is full. */
   write(key: string, value: Uint8Array | undefined, { generation, role }: { generation: number; role: WriterRole }, now: Moment): boolean {
     const isFair = key.length > 0 && key.length <= gossipLimits.keyLength && (value?.length ?? 0) <= gossipLimits.valueBytes;
-    const seen = this.#store.get(key);
-    if (!isFair || this.#store.isFull(key)) return false;
+    const seen = this.#store.peek(key);
+    if (!isFair || (seen === undefined && this.#store.isFull(key))) return false;
     if (seen === undefined && value === undefined) return true;
     const dot = { node: this.#self, counter: ++this.#counter };
     assert(numberOf(dot.counter) > 0, 'a boot has fewer than 2^32 writes');
@@ -258,7 +258,7 @@ export class Gossip {
     if (message.type !== 'digest') this.#antiEntropy.stir(now.ms);
     switch (message.type) {
       case 'batch':
-        return this.#takeBatch(from, message.batch, now);
+        return this.#takeBatch(from, message, now);
       case 'digest':
         return this.#takeDigest(from, message, now);
       case 'need':
@@ -308,7 +308,7 @@ export class Gossip {
   // them. All other work is charged to the peer that sent the batch.
 
   /** Checks a batch: its origin is a member, it is new, its signature is valid, and its vectors are plausible. */
-  #takeBatch(from: NodeId, batch: SealedBatch, now: Moment): GossipVerdict {
+  #takeBatch(from: NodeId, { batch, isLastHop }: BatchMessage, now: Moment): GossipVerdict {
     const { origin, high, count } = batch.header;
     if (!this.#members.has(origin)) return this.refusals.ignore('stranger');
     if (!isPlausible(batch.header)) return this.refusals.reject('malformed', from);
@@ -319,7 +319,9 @@ export class Gossip {
     if (!this.#store.streams.hasRoomFor({ node: origin, counter: high }, 2 * gossipLimits.starts)) return this.refusals.ignore('full');
     if (!this.#budgets.admits(origin)) return this.refusals.ignore('flood');
     this.#chores.charge(prices.signature);
-    if (!this.#sealer.isGenuine(batch)) return this.refusals.reject('forged', from);
+    // The link proves who sent it. So the signature matters only for a batch that was forwarded, or will be.
+    const isProven = from === origin && isLastHop === true;
+    if (!isProven && !this.#sealer.isGenuine(batch)) return this.refusals.reject('forged', from);
     const updates = this.#sealer.open(batch);
     if (updates === undefined || !isOfHeader(updates, batch.header)) return this.refusals.reject('malformed', origin);
     const dots = updates.filter(({ vector }) => vector.length > 0).flatMap(({ vector }) => vector);

@@ -8,6 +8,8 @@ import type { StreamDigest } from './streams.ts';
 export interface BatchMessage {
   readonly type: 'batch';
   readonly batch: SealedBatch;
+  /** Set by the receiver's carrier if it won't forward the batch. It is not sent. */
+  readonly isLastHop?: boolean;
 }
 
 /** The writes that the sender has. The receiver answers with what is missing. */

@@ -1,7 +1,7 @@
 import { copyBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
 import { hashText, type KeyHash } from './buckets.ts';
-import { isSameDot } from './dot.ts';
+import { bootOf, isSameDot } from './dot.ts';
 import type { GossipEntry, Sibling, WriterRole } from './entry.ts';
 
 /**
@@ -50,8 +50,20 @@ export class Slot implements KeyHash {
     return content.is === 'whole' ? content.entry : entryOf(content, content.value);
   }
 
+  /**
+   * The counter of the slot's value, if it is plain and the sibling is a later one of the same node and boot. Neither
+   * may be a tombstone.
+   */
+  counterBefore({ dot, value }: Sibling): number | undefined {
+    const content = this.#content;
+    if (content.is === 'whole' || content.value === undefined || value === undefined) return undefined;
+    const { node, counter } = content;
+    return node === dot.node && counter < dot.counter && bootOf(counter) === bootOf(dot.counter) ? counter : undefined;
+  }
+
   write(entry: GossipEntry): void {
-    const [content, sibling] = [this.#content, soleSiblingOf(entry)];
+    const content = this.#content;
+    const sibling = soleSiblingOf(entry);
     if (sibling === undefined) {
       this.#content = { is: 'whole', entry };
       return;
@@ -71,8 +83,10 @@ export class Slot implements KeyHash {
   }
 }
 
-function soleSiblingOf({ vector, siblings }: GossipEntry): Sibling | undefined {
-  const [dot, sibling] = [vector[0], siblings[0]];
+/** The value of an entry that is plain. */
+export function soleSiblingOf({ vector, siblings }: GossipEntry): Sibling | undefined {
+  const dot = vector[0];
+  const sibling = siblings[0];
   const isSole = vector.length === 1 && siblings.length === 1 && dot !== undefined && sibling !== undefined;
   return isSole && isSameDot(dot, sibling.dot) ? sibling : undefined;
 }

@@ -70,10 +70,15 @@ export class Mesh {
   }
 
   /**
-   * The receivers of an accepted batch; none if it has reached its time to live.
+   * True if a batch has reached its time to live.
    * @param hops the number of links that it has crossed. A liar may say 0, to flood others at this node's expense.
    */
+  isLastHop(hops: number): boolean {
+    return Math.max(1, hops) >= this.#settings.ttl;
+  }
+
+  /** The receivers of an accepted batch; none after its last hop. */
   relay(from: NodeId, origin: NodeId, hops: number): NodeId[] {
-    return Math.max(1, hops) < this.#settings.ttl ? targetsOf([...this.#peers], this.#settings, this.#random, [from, origin]) : [];
+    return this.isLastHop(hops) ? [] : targetsOf([...this.#peers], this.#settings, this.#random, [from, origin]);
   }
 }

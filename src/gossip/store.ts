@@ -3,7 +3,7 @@ import { Buckets, type BucketHashes, bucketOf } from './buckets.ts';
 import { bootOf, type Dot, isSameDot } from './dot.ts';
 import { type GossipEntry, isTombstone, merge, type Sibling, trimFormer } from './entry.ts';
 import { gossipLimits } from './limits.ts';
-import { Slot } from './slot.ts';
+import { Slot, soleSiblingOf } from './slot.ts';
 import { countersOf, type StreamDigest, Streams } from './streams.ts';
 
 interface Tombstone {
@@ -69,6 +69,11 @@ export class Store {
     return this.#entries.get(key)?.read();
   }
 
+  /** Like `get`, for a caller that doesn't keep the values. */
+  peek(key: string): GossipEntry | undefined {
+    return this.#entries.get(key)?.peek();
+  }
+
   *entries(): Iterable<readonly [string, GossipEntry]> {
     for (const slot of this.#entries.values()) yield [slot.key, slot.read()];
   }
@@ -80,7 +85,8 @@ export class Store {
 
   /** Stores this node's own write. */
   put(key: string, entry: GossipEntry, nowMs: number): void {
-    this.#replace(key, this.#entries.get(key), entry, nowMs);
+    const slot = this.#entries.get(key);
+    if (!this.#overwrite(slot, entry)) this.#replace(key, slot, entry, nowMs);
   }
 
   /**
@@ -89,6 +95,7 @@ export class Store {
    */
   take(key: string, theirs: GossipEntry, nowMs: number): Taken {
     const slot = this.#entries.get(key);
+    if (this.#overwrite(slot, theirs)) return 'changed';
     const own = slot?.peek();
     if (own === undefined && this.isFull(key)) {
       this.#hasRefused = true;
@@ -142,6 +149,19 @@ export class Store {
       const isStable = ageMs >= gossipLimits.tombstoneMinMs && others.every((member) => seenBy.has(member));
       if (isStable || ageMs >= gossipLimits.tombstoneMs) this.delete(key);
     }
+  }
+
+  /**
+   * The usual change, which needs no merge: a key's only writer replaces its value. Returns false for any other change.
+   */
+  #overwrite(slot: Slot | undefined, entry: GossipEntry): boolean {
+    const sibling = soleSiblingOf(entry);
+    if (slot === undefined || sibling === undefined) return false;
+    const before = slot.counterBefore(sibling);
+    if (before === undefined || !this.#streams.move(slot.key, before, sibling.dot)) return false;
+    this.#buckets.replace(slot, entry);
+    slot.write(entry);
+    return true;
   }
 
   #replace(key: string, known: Slot | undefined, after: GossipEntry | undefined, nowMs: number): void {

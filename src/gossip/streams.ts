@@ -91,6 +91,15 @@ export class Streams {
     if (stream?.keys.size === 0) this.#prune(node);
   }
 
+  /** Moves a key to a write from an earlier one of the same boot. Does nothing and returns false if that is seen. */
+  move(key: string, earlier: number, { node, counter }: Dot): boolean {
+    const stream = this.#nodes.get(node)?.get(bootOf(counter));
+    if (stream === undefined || stream.have >= counter) return false;
+    stream.keys.add(counter, key);
+    stream.keys.remove(earlier);
+    return true;
+  }
+
   /** Drops the streams of all nodes but those to keep. Their values must have been removed before. */
   forget(isKept: (node: NodeId) => boolean): void {
     for (const node of this.#nodes.keys()) if (!isKept(node)) this.#nodes.delete(node);

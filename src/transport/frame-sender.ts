@@ -8,6 +8,8 @@ import { linkVersionOf, type Stream } from './libp2p-settings.ts';
  * little traffic isn't worth a handshake.
  */
 const busyFrames = 200;
+/** So many bytes count as a further frame, because libp2p copies them several times. */
+const bytesPerFrame = 2048;
 /** Time in which a stalled peer may take the last frames when the node stops. */
 const lastFramesMs = 500;
 
@@ -61,7 +63,7 @@ export class FrameSender {
   write(bytes: Uint8Array, frames: number): void {
     if (this.#socket === undefined) this.#stream.send(bytes);
     else this.#socket.write(bytes);
-    this.#frames += frames;
+    this.#frames += frames + Math.floor(bytes.length / bytesPerFrame);
     if (this.#frames >= this.#nextAttempt && this.#secret !== undefined) void this.#goDirect(this.#secret);
   }
 

@@ -10,8 +10,9 @@ import { decodeGossip, encodeBatchFrame } from '../../wire/gossip.ts';
 /**
  * Handles a batch from a carrier. The verdict decides whether it is forwarded.
  * @param from the peer that sent it.
+ * @param isLastHop true if it won't be forwarded, whatever the verdict.
  */
-type TakeBatch = (from: NodeId, batch: SealedBatch) => GossipVerdict;
+export type TakeBatch = (from: NodeId, batch: SealedBatch, isLastHop: boolean) => GossipVerdict;
 
 /** Sends batches to all members, fast and best effort. Anti-entropy repairs losses. */
 export interface Carrier {
@@ -51,7 +52,7 @@ export class MeshCarrier implements Carrier {
 
   /** Handles a batch from a direct link. It may arrive while this node itself publishes by gossipsub. */
   receive(from: NodeId, batch: SealedBatch, hops: number): GossipVerdict {
-    const verdict = this.#parts.take(from, batch);
+    const verdict = this.#parts.take(from, batch, this.#mesh.isLastHop(hops));
     if (verdict.type === 'taken') this.#send(this.#mesh.relay(from, batch.header.origin, hops), batch, hops + 1);
     return verdict;
   }
@@ -82,7 +83,7 @@ export async function startPubsubCarrier(parts: PubsubCarrierParts): Promise<Pub
   const { clusterTag, members, join } = parts;
   const take = (from: NodeId, bytes: Uint8Array): PubsubVerdict => {
     const message = decodeGossip(clusterTag, bytes)?.message;
-    return verdictOf(message?.type === 'batch' ? parts.take(from, message.batch) : parts.unread(from, bytes));
+    return verdictOf(message?.type === 'batch' ? parts.take(from, message.batch, false) : parts.unread(from, bytes));
   };
   const pubsub = await join({ topic, members, idOf: (bytes) => nodeHashes.sha256(bytes), take });
   return {

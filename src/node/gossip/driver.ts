@@ -3,7 +3,7 @@ import { directMembers } from '../../core/direct-members.ts';
 import type { NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { Random } from '../../core/random.ts';
-import type { SealedBatch, Sealer } from '../../gossip/batch.ts';
+import type { Sealer } from '../../gossip/batch.ts';
 import type { GossipEntry, Sibling, WriterRole } from '../../gossip/entry.ts';
 import { Gossip, type MayWrite, type Moment } from '../../gossip/gossip.ts';
 import type { GossipMessage } from '../../gossip/messages.ts';
@@ -17,7 +17,7 @@ import type { PubsubOptions, Topic } from '../../transport/topic.ts';
 import { createSealer, type SealerParts } from '../../wire/gossip-batch.ts';
 import { decodeGossip, encodeBatchFrame, encodeGossip, isOfOtherVersion } from '../../wire/gossip.ts';
 import type { SplitGossip } from '../partition/partition-ports.ts';
-import { type Carrier, MeshCarrier, type PubsubCarrier, startPubsubCarrier } from './carriers.ts';
+import { type Carrier, MeshCarrier, type PubsubCarrier, startPubsubCarrier, type TakeBatch } from './carriers.ts';
 
 /** A node's gossip settings. */
 export interface GossipSettings {
@@ -94,11 +94,10 @@ export class GossipDriver implements SplitGossip {
     const { self, boot, settings, wire, random, budgets, mayWrite, hasRoom } = parts;
     const { sealer } = wire;
     this.#gossip = new Gossip({ self, boot, sealer, random, budgets, mayWrite, hasRoom, flushMs: settings.flushMs ?? 10 }, this.#now());
-    const take = (from: NodeId, batch: SealedBatch): GossipVerdict => this.#take(from, batch);
     this.#mesh = new MeshCarrier({
       send: (targets, batch, hops) => wire.send(targets, { type: 'batch', batch }, hops),
       random,
-      take,
+      take: this.#take,
       settings,
     });
   }
@@ -219,7 +218,7 @@ export class GossipDriver implements SplitGossip {
 
   async #join(members: number): Promise<void> {
     const { clusterTag, joinTopic: join, logger } = this.#parts;
-    const take = (from: NodeId, batch: SealedBatch): GossipVerdict => this.#take(from, batch);
+    const take = this.#take;
     try {
       this.#pubsub = await startPubsubCarrier({ clusterTag, members, join, take, unread: (from, bytes) => this.#unread(from, bytes) });
       this.#pubsub.setActive(this.#wantsPubsub);
@@ -229,11 +228,11 @@ export class GossipDriver implements SplitGossip {
     }
   }
 
-  #take(from: NodeId, batch: SealedBatch): GossipVerdict {
-    const verdict = this.#gossip.step(from, { type: 'batch', batch }, this.#now());
+  readonly #take: TakeBatch = (from, batch, isLastHop) => {
+    const verdict = this.#gossip.step(from, { type: 'batch', batch, isLastHop }, this.#now());
     this.#pumpSoon();
     return verdict;
-  }
+  };
 
   #unread(from: NodeId, frame: Uint8Array): GossipVerdict {
     const { refusals } = this.#gossip;

@@ -2,19 +2,22 @@ import { expect } from 'chai';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
+import { counterOf } from '../../../src/gossip/dot.ts';
 import { Budgets } from '../../../src/intake/budgets.ts';
 import { framedWire, GossipDriver } from '../../../src/node/gossip/driver.ts';
-import { encodeGossip } from '../../../src/wire/gossip.ts';
+import { createSealer } from '../../../src/wire/gossip-batch.ts';
+import { encodeBatchFrame, encodeGossip } from '../../../src/wire/gossip.ts';
 
 const [n1, n2] = [nodeId('n1'), nodeId('n2')];
+const n3 = nodeId('n3');
 const clusterTag = 7;
 
-function driver(): GossipDriver {
+function driver(ttl?: number): GossipDriver {
   const made = new GossipDriver({
     self: n1,
     boot: 1,
     clusterTag,
-    settings: { carrier: 'mesh' },
+    settings: { carrier: 'mesh', ttl },
     wire: framedWire({ ...simulatedKeys(n1), clusterTag }, () => {}),
     joinTopic: () => Promise.reject(new Error('there is no gossipsub here')),
     mayWrite: () => true,
@@ -25,7 +28,7 @@ function driver(): GossipDriver {
     defer() {},
     onChanged() {},
   });
-  made.setMembers([n1, n2], 1);
+  made.setMembers([n1, n2, n3], 1);
   return made;
 }
 
@@ -50,4 +53,25 @@ describe('node: gossip of nodes that run another release', () => {
 
     expect(node.counters).to.include({ other_version: 0, malformed: 20, flood: 1 });
   });
+});
+
+describe('node: a batch of gossip without a valid signature', () => {
+  const counter = counterOf(1, 1);
+  const header = { origin: n2, epoch: 1, low: counter, high: counter, stamp: 1, count: 1 };
+  const update = { key: 'k', counter, vector: [], stamp: 1, generation: 1, role: 'owner', value: Uint8Array.of(1) } as const;
+  const sealer = createSealer({ ...simulatedKeys(n2), clusterTag, sign: () => new Uint8Array(64) });
+  const frame = encodeBatchFrame(clusterTag, sealer.seal(header, [update]), 1);
+
+  for (const [what, from, ttl, forged] of [
+    ['is taken from its origin, whom the link proves, if it goes no further', n2, 1, 0],
+    ['is refused from another member', n3, 1, 1],
+    ['is refused from its origin if it would be forwarded', n2, 2, 1],
+  ] as const)
+    it(what, () => {
+      const node = driver(ttl);
+
+      node.onFrame(from, frame);
+
+      expect(node.counters).to.include({ forged, batchesTaken: 1 - forged });
+    });
 });
