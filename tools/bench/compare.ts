@@ -24,6 +24,7 @@ const lineSchema = z.looseObject({
   outstanding: z.number().optional(),
   workers: z.number().optional(),
   callers: z.string().optional(),
+  takenPerSecondOfACore: z.number().optional(),
 });
 type Line = z.infer<typeof lineSchema>;
 
@@ -42,8 +43,7 @@ export interface CompareFigures {
 const execute = promisify(execFile);
 
 /**
- * Measures this working tree beside a commit, in alternation: a machine may be twice as fast a minute later. The commit
- * is built in a temporary directory.
+ * Measures this working tree beside a commit, in alternation: a machine may be twice as fast a minute later.
  */
 export async function compareWith(
   commit: string,
@@ -92,8 +92,13 @@ export async function linesOf(program: string, bench: string, interrupt: AbortSi
   return stdout
     .trim()
     .split('\n')
-    .flatMap((line) => lineSchema.safeParse(JSON.parse(line)).data ?? []);
+    .flatMap((line) => lineSchema.safeParse(JSON.parse(line)).data ?? [])
+    .map(withLoadRate);
 }
+
+/** The rate of `bench gossip` is that of its load, and not that of the single updates before it. */
+const withLoadRate = (line: Line): Line =>
+  line.takenPerSecondOfACore === undefined ? line : { ...line, opsPerSecond: line.takenPerSecondOfACore };
 
 /** Pairs the rows of each round by what they measure. @throws CliError if calls have failed, or no rows match. */
 export function compared(rounds: readonly (readonly [before: readonly Line[], now: readonly Line[]])[]): readonly CompareFigures[] {
@@ -107,10 +112,11 @@ export function compared(rounds: readonly (readonly [before: readonly Line[], no
     return pairs.length === 0 ? [] : figuresOf(what, pairs);
   });
   if (figures.length > 0) return figures;
-  throw usageError('the benchmark prints no rate that both commits have', 'compare `kv`, `tasks` or `vote`');
+  throw usageError('the benchmark prints no rate that both commits have', 'compare `kv`, `tasks`, `vote` or `gossip`');
 }
 
-function nameOf({ system, load, nodes, outstanding, workers, callers }: Line): string {
+function nameOf({ system, load, nodes, outstanding, workers, callers, takenPerSecondOfACore }: Line): string {
+  if (takenPerSecondOfACore !== undefined) return `${nodes} nodes, updates that a core takes in`;
   const calls = workers === undefined ? `${outstanding ?? '?'} in flight` : `${workers} workers`;
   // Older commits measure only writes, and don't name them.
   const parts = [system === 'quorate' ? undefined : system, load === 'writes' ? undefined : load, nodes && `${nodes} nodes`, calls];

@@ -85,7 +85,7 @@ export async function benchIdle(options: IdleOptions, context: Context): Promise
   await checkEtcd(context.env);
   const compare = (other: string): Promise<readonly IdleRow[]> =>
     withEtcd(nodes, context, (_target, etcd) => measureAll(other, etcd, options, context));
-  return await (beside.endsWith('.js') ? compare(beside) : withCommit(beside, context.interrupt, compare));
+  return await withCommit(beside, context.interrupt, compare);
 }
 
 async function measureAll(

@@ -263,7 +263,7 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
   bench
     .command('compare')
     .description('measures this working tree beside a commit, in alternation')
-    .argument('<commit>', 'what to compare with')
+    .argument('<commit>', 'the commit to compare with, or the bin/quorate.js of a built checkout')
     .option('--bench <command>', 'a `quorate bench` command with its options', 'kv --seconds 3')
     .option('--rounds <n>', 'number of measurements of both', wholeNumber(1, 100), 3)
     .action(async (commit: string, flags: CompareFlags) => {

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { mkdtemp, readdir, readFile, rm, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import * as z from 'zod';
@@ -19,8 +19,12 @@ async function lockedIn(checkout: string): Promise<readonly string[]> {
   return Object.entries(packages).flatMap(([path, { version }]) => (path === '' ? [] : `${path}@${version}`));
 }
 
-/** Builds a commit in a temporary directory, and calls `use` with the path of its executable. */
+/**
+ * Builds a commit in a temporary directory, and calls `use` with the path of its executable. In place of a commit it
+ * takes the `bin/quorate.js` of a built checkout.
+ */
 export async function withCommit<T>(commit: string, signal: AbortSignal, use: (executable: string) => Promise<T>): Promise<T> {
+  if (commit.endsWith('.js')) return await use(resolve(commit));
   const { tree, remove } = await buildCommit(commit, signal);
   try {
     return await use(join(tree, 'bin', 'quorate.js'));
