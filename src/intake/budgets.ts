@@ -32,11 +32,15 @@ export const prices = {
   parsedKibibyte: 4,
   /** Each task that an agent holds, to find the cancelled ones for its heartbeat. */
   heldTask: 0.03,
+  /** A forwarded command that opens a session, also if it has to wait. */
+  opening: 25,
   /** A command that can have no effect, but is written to all disks. */
   idleCommand: 5000,
   signature: 62,
   /** To compare what a member has of all gossip with what is here. Honest ones ask for that some ten times a second. */
   comparison: 500,
+  /** To decode a digest or a request of gossip, also if it then gets no answer. */
+  gossipQuestion: 100,
   /** A value of gossip: to read and merge it, or to answer with it. */
   update: 3,
   /** A value that its writer has signed: to merge it, to act on it, and to pass it on. */
@@ -111,6 +115,14 @@ export class Budgets<Sender> {
     job();
     this.#payer = before;
     return true;
+  }
+
+  /** Charges a sender for what has arrived, even if it has nothing left. Then it is refused, and this returns false. */
+  receive(sender: Sender, price: number): boolean {
+    const purse = this.#purseOf(sender);
+    const isAdmitted = this.#admits(sender, purse);
+    purse.bucket.spend(price);
+    return isAdmitted;
   }
 
   /** True if the sender that is being served has nothing left, so that the rest of what it sent isn't worth a look. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../core/clock.ts';
-import { type Budgets, priceOf, prices } from './budgets.ts';
+import { type Budgets, priceOf } from './budgets.ts';
 import { FairQueue } from './fair-queue.ts';
 
 /**
@@ -30,16 +30,14 @@ export class Inbox<Sender> {
     this.#counters = counters;
   }
 
-  /** The caller may reuse the bytes afterwards. */
+  /**
+   * The sender pays for the frame now, even for one that is dropped. Otherwise a flood would be read from its socket
+   * until the next turn. The caller may reuse the bytes afterwards.
+   */
   put(from: Sender, frame: Uint8Array): void {
-    if (!this.#queue.fits(from, frame.length)) {
-      // If this were free, a flood would go on until the next turn.
-      this.#budgets.serve(from, prices.frame, () => {});
-      this.#counters.framesDropped++;
-      return;
-    }
+    const isTaken = this.#budgets.receive(from, priceOf(frame)) && this.#queue.fits(from, frame.length);
     // Copies the frame, because its buffer is reused before the write is done.
-    if (this.#budgets.admits(from)) this.#queue.add({ from, bytes: new Uint8Array(frame) });
+    if (isTaken) this.#queue.add({ from, bytes: new Uint8Array(frame) });
     else this.#counters.framesDropped++;
   }
 
@@ -52,7 +50,7 @@ export class Inbox<Sender> {
     this.#isOver = true;
   }
 
-  /** Passes on waiting frames, as many as one turn has time for. Their senders pay for them. */
+  /** Passes on waiting frames, as many as one turn has time for. Their senders pay for what they cause. */
   read(clock: Pick<Clock, 'monotonicMs'>, take: (from: Sender, frame: Uint8Array) => void): void {
     if (this.#queue.isEmpty) return;
     const endMs = clock.monotonicMs() + readingMs;
@@ -62,7 +60,7 @@ export class Inbox<Sender> {
       const next = this.#queue.take();
       if (next === undefined) return;
       const { from, bytes } = next;
-      if (!this.#budgets.serve(from, priceOf(bytes), () => take(from, bytes))) this.#counters.framesDropped++;
+      if (!this.#budgets.serve(from, 0, () => take(from, bytes))) this.#counters.framesDropped++;
       read += bytes.length;
     } while (!this.#queue.isEmpty && !this.#isOver && read < bytesPerTurn && clock.monotonicMs() < endMs);
   }

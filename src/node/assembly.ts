@@ -171,7 +171,7 @@ export class Assembly {
 
   /** Passes on a frame that doesn't wait for a turn, unless its sender has spent its budget. */
   #serve(from: NodeId, frame: Uint8Array, part: { onFrame(from: NodeId, frame: Uint8Array): void }): void {
-    const isServed = this.#budgets.serve(from, priceOfUrgent(frame), () => part.onFrame(from, frame));
+    const isServed = this.#budgets.admits(from) && this.#budgets.serve(from, priceOfUrgent(frame), () => part.onFrame(from, frame));
     if (!isServed) this.replica.counters.framesDropped++;
   }
 

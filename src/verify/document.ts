@@ -1,9 +1,10 @@
 import { abstain } from '../byzantine/ballots/ballot.ts';
-import { expired, split } from '../byzantine/ballots/witness.ts';
+import { split } from '../byzantine/ballots/witness.ts';
 import { type Certificate, encodeCertificate } from '../byzantine/certificates/certificate.ts';
 import { encodeAccusation } from '../byzantine/channel/evidence-encoding.ts';
 import type { EpochConfiguration, MemberIndex } from '../byzantine/epoch.ts';
 import type { Accusation, Evidence } from '../byzantine/evidence.ts';
+import type { Item } from '../byzantine/proposal.ts';
 import { byzantineQuorum, faultTolerance } from '../byzantine/quorum.ts';
 import { isRecord } from './chain.ts';
 
@@ -55,7 +56,7 @@ export function certificateDocument(certificate: Certificate, configuration: Epo
     cluster: attestation.cluster,
     epoch: attestation.epoch,
     kind: proposal.kind,
-    items: proposal.items.map((item, i) => ({ ...item, ...decisionOf(proposal.options, attestation.outcome[i]) })),
+    items: proposal.items.map((item, i) => decidedItem(item, proposal.options, attestation.outcome[i])),
     options: proposal.options,
     minSupport: proposal.minSupport,
     n,
@@ -104,10 +105,11 @@ function isSameJson(found: unknown, made: unknown): boolean {
   return isRecord(found) && Object.keys(found).length === fields.length && fields.every((field) => isSameJson(found[field], made[field]));
 }
 
-function decisionOf(options: readonly string[], choice: number | undefined): DocumentedDecision {
-  if (choice === split) return { result: 'no_consensus', reason: 'split' };
+/** Literals, because a spread takes several times as long, and each caller of a bundle verifies all its items. */
+function decidedItem({ subject, payloadDigest }: Item, options: readonly string[], choice: number | undefined): DecidedItem {
   const option = choice === undefined ? undefined : options[choice];
-  return option === undefined || choice === expired ? { result: 'no_consensus', reason: 'expired' } : { result: 'decided', option };
+  if (option !== undefined) return { subject, payloadDigest, result: 'decided', option };
+  return { subject, payloadDigest, result: 'no_consensus', reason: choice === split ? 'split' : 'expired' };
 }
 
 /**

@@ -208,6 +208,8 @@ const maxDepth = 8;
 function keysOf(value: unknown, depth = 0): number {
   if (typeof value !== 'object' || value === null) return 0;
   if (depth > maxDepth) return Number.NaN;
-  const parts: readonly unknown[] = Object.values(value);
-  return parts.reduce<number>((sum, part) => sum + keysOf(part, depth + 1), Array.isArray(value) ? 0 : parts.length);
+  const parts: readonly unknown[] = Array.isArray(value) ? value : Object.values(value);
+  let keys = Array.isArray(value) ? 0 : parts.length;
+  for (const part of parts) if (typeof part === 'object') keys += keysOf(part, depth + 1);
+  return keys;
 }

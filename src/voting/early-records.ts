@@ -69,7 +69,7 @@ export class EarlyRecords {
     );
   }
 
-  /** The proposal has arrived, but its proposer has too many open votes here. */
+  /** The proposal of a vote on the members has arrived, but no member can pay for it yet. */
   postpone(id: ProposalId, nowMs: number): void {
     const early = this.#votes.get(id);
     if (early !== undefined) early.dueMs = nowMs + noRoomMs;

@@ -1,5 +1,6 @@
 import { type Signable, maxBatch, signBatch } from '../byzantine/certificates/attestation.ts';
 import type { Ballot, Expiry } from '../byzantine/ballots/ballot.ts';
+import { expired } from '../byzantine/ballots/witness.ts';
 import { encodeCertificate } from '../byzantine/certificates/certificate.ts';
 import { encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
@@ -11,6 +12,7 @@ import type { Certificates, Certified } from './certificates.ts';
 import type { VoteContext } from './context.ts';
 import type { EarlyRecords } from './early-records.ts';
 import type { EvidenceBook } from './evidence-book.ts';
+import { Expiries, isPaced } from './expiries.ts';
 import type { Instance } from './instance.ts';
 import type { OpenVotes } from './open-votes.ts';
 import { mayBind } from './successions.ts';
@@ -49,9 +51,11 @@ interface ToSign {
 export class Engines {
   readonly #parts: EnginesParts;
   readonly #lateChoices = new BoundedMap<ProposalId, number>(maxLateBallots);
+  readonly #expiries: Expiries;
 
   constructor(parts: EnginesParts) {
     this.#parts = parts;
+    this.#expiries = new Expiries(parts.clock);
   }
 
   /**
@@ -84,6 +88,8 @@ export class Engines {
   /** Runs the timers of the engines, and the reminders that are not the engines'. */
   tick(nowMs: number): void {
     const { open } = this.#parts;
+    const unlogged = [...open].filter((instance) => !open.logged.has(instance));
+    this.#expiries.choose(unlogged, nowMs);
     for (const instance of open) {
       if (this.#awaitsItsEnd(instance, nowMs)) continue;
       if ((instance.engine?.wakeAtMs ?? Number.POSITIVE_INFINITY) <= nowMs) {
@@ -97,7 +103,8 @@ export class Engines {
   }
 
   #awaitsItsEnd(instance: Instance, nowMs: number): boolean {
-    return !instance.isEnding && nowMs >= (instance.engine?.deadlineMs ?? Infinity) && this.#parts.open.logged.has(instance);
+    if (instance.isEnding) return false;
+    return this.#parts.open.logged.has(instance) ? nowMs >= (instance.engine?.deadlineMs ?? Infinity) : isPaced(instance, nowMs);
   }
 
   /**
@@ -124,11 +131,13 @@ export class Engines {
 
   /** Ends a vote. Its certificate replaces all other records of it. */
   end(certified: Certified): void {
-    const { open, early, certificates } = this.#parts;
+    const { open, early, certificates, clock } = this.#parts;
     const { id } = certified.certificate.proposal;
     const instance = open.get(id);
     if (instance !== undefined) {
       this.#noteIfLate(instance, certified);
+      const hasExpired = certified.certificate.attestation.outcome.includes(expired);
+      if (hasExpired && !open.logged.has(instance)) this.#expiries.charge(instance, clock.monotonicMs());
       open.end(instance);
     }
     early.take(id);

@@ -1,6 +1,7 @@
 import { invalidField } from '../byzantine/certificates/proposal-validity.ts';
 import { decodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
+import { emptyBytes } from '../core/bytes.ts';
 import type { EnginesParts } from './engines.ts';
 import type { AskingStep, Instance } from './instance.ts';
 import type { Intake } from './intake.ts';
@@ -26,6 +27,15 @@ export interface CommittedVote {
  */
 export const maxVotesInAgreement = 64;
 
+/** Decodes a proposal or certificate of the log. A liar may have put any text there, which then has no bytes. */
+export function loggedBytes(base64: string): Uint8Array {
+  try {
+    return Uint8Array.fromBase64(base64);
+  } catch {
+    return emptyBytes;
+  }
+}
+
 interface FromLogParts extends EnginesParts {
   readonly intake: Intake;
   readonly renewals: Renewals;
@@ -44,7 +54,7 @@ export class FromLog {
 
   /** Begins the votes that are new here, and ends those whose time is up, the oldest first. It may be repeated. */
   follow(votes: readonly CommittedVote[]): void {
-    const { open, clock } = this.#parts;
+    const { open, intake, clock } = this.#parts;
     const nowMs = clock.monotonicMs();
     let ending = 0;
     for (const vote of votes) {
@@ -52,6 +62,8 @@ export class FromLog {
       // A leader that lies must not end a vote that came from a member.
       if (instance === undefined || !open.logged.has(instance)) continue;
       instance.asker = vote.asker;
+      // The payload is not stored with the vote, so it is also missing after a restart.
+      if (!instance.isComplete) intake.onPayload(new TextEncoder().encode(vote.payload));
       // The other members can't have decided and forgotten a vote that is open in the log.
       instance.ignoredSinceMs = undefined;
       if (vote.leftMs <= 0) instance.engine?.endBallots(nowMs);
@@ -80,12 +92,11 @@ export class FromLog {
   #begin(vote: CommittedVote): Instance | undefined {
     const { trust, boot, open, certificates, intake } = this.#parts;
     if (certificates.has(vote.id)) return undefined;
-    const signed = decodeSignedProposal(trust.hashes, new Uint8Array(Buffer.from(vote.signed, 'base64')));
+    const signed = decodeSignedProposal(trust.hashes, loggedBytes(vote.signed));
     // Votes on the members have limits of their own, which the log must not get around.
     if (signed?.id !== vote.id || mayBind(signed.proposal) || boot.mayHaveForgotten(signed.proposal)) return undefined;
     if (invalidField(signed, trust.configuration, trust.verify) !== undefined) return undefined;
     const instance = open.beginLogged(signed, Math.max(0, Math.min(signed.proposal.timeoutMs, vote.leftMs)));
-    intake.onPayload(new TextEncoder().encode(vote.payload));
     for (const former of vote.formerIds) this.#noteRenewal(former, signed.id);
     intake.onBegun(instance);
     return instance;

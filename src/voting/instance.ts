@@ -43,7 +43,7 @@ export class Instance {
   by: string | undefined;
   /** The handler that waits for this vote, as far as the log has told since the node's start. */
   asker: AskingStep | undefined;
-  /** For a vote from the log whose time is up: true once it is among the few that the members end now. */
+  /** For a vote whose time is up: true once it is among the few that the members end now. */
   isEnding = false;
   /** How often an agent was asked for this node's choice. */
   timesAsked = 0;

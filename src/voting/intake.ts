@@ -11,6 +11,8 @@ import type { VoteWord } from './early-records.ts';
 import type { Engines, EnginesParts } from './engines.ts';
 import type { Instance } from './instance.ts';
 import type { Opinions } from './opinions.ts';
+import { RefusedProposals } from './refused-proposals.ts';
+import { mayBind } from './successions.ts';
 
 const askForPolicyEveryMs = 500;
 
@@ -25,6 +27,7 @@ interface IntakeParts extends EnginesParts {
 export class Intake {
   readonly #parts: IntakeParts;
   readonly #admissions: Admissions;
+  readonly #withoutRoom: RefusedProposals;
   /** The number of records that no honest member sends. */
   refused = 0;
   #policiesDueMs = 0;
@@ -32,6 +35,7 @@ export class Intake {
   constructor(parts: IntakeParts) {
     this.#parts = parts;
     this.#admissions = new Admissions(parts);
+    this.#withoutRoom = new RefusedProposals(parts.open);
   }
 
   take(from: MemberIndex, record: FrameRecord): void {
@@ -44,7 +48,7 @@ export class Intake {
   #take(from: MemberIndex, record: FrameRecord): void {
     switch (record.type) {
       case 'proposal':
-        return this.#onProposal(record.bytes);
+        return this.#onProposal(from, record.bytes);
       case 'certificate':
         return this.onCertificate(record.bytes);
       case 'get':
@@ -79,14 +83,17 @@ export class Intake {
     }
   }
 
-  /** Asks for missing policies and proposals. */
+  /** Begins the votes that have waited, and asks for missing policies and proposals. */
   tick(nowMs: number): void {
-    const { early, links, opinions } = this.#parts;
+    const { early, links, open, opinions } = this.#parts;
+    this.#beginPaid(nowMs);
     if (nowMs >= this.#policiesDueMs) {
       this.#policiesDueMs = nowMs + askForPolicyEveryMs;
       for (const member of links.others()) if (links.knows(member) && !opinions.hasPolicyOf(member)) this.#askForPolicy(member);
     }
-    early.tick(nowMs, (member, id) => links.push(member, { type: 'get', digest: id }));
+    early.tick(nowMs, (member, id) => {
+      if (!open.waiting.has(id) && this.#withoutRoom.mayFetch(id, nowMs)) links.push(member, { type: 'get', digest: id });
+    });
   }
 
   /**
@@ -104,17 +111,32 @@ export class Intake {
     if (asks) links.answer(from, { type: 'policy', kinds: opinions.policy, asks: false });
   }
 
-  #onProposal(bytes: Uint8Array): void {
-    const { trust, boot, open, certificates, early, clock } = this.#parts;
+  #onProposal(from: MemberIndex, bytes: Uint8Array): void {
+    const { trust, open, early, clock } = this.#parts;
     const signed = decodeSignedProposal(trust.hashes, bytes);
-    if (signed !== undefined && (open.has(signed.id) || certificates.has(signed.id))) return;
     if (signed === undefined) return this.#refuse();
-    if (boot.mayHaveForgotten(signed.proposal)) return;
-    const charge = this.#admissions.offer(signed, clock.monotonicMs());
-    if (charge === undefined) return early.postpone(signed.id, clock.monotonicMs());
+    if (!this.#isNew(signed) || open.waiting.has(signed.id)) return undefined;
+    const mayBeTaken = mayBind(signed.proposal) || open.hasRoomFor(signed.proposal.proposer, 0);
+    // Without room it matters only if this node would ask for it, so a flood costs no checks of signatures.
+    if (!mayBeTaken && !early.has(signed.id)) return undefined;
     if (invalidField(signed, trust.configuration, trust.verify) !== undefined) return this.#refuse();
-    charge();
-    return this.onBegun(open.begin(signed));
+    if (!mayBeTaken) return this.#withoutRoom.add(from, signed);
+    const nowMs = clock.monotonicMs();
+    if (mayBind(signed.proposal))
+      return this.#admissions.admit(signed, nowMs) ? this.onBegun(open.begin(signed)) : early.postpone(signed.id, nowMs);
+    open.waiting.add(signed);
+    return this.#beginPaid(nowMs);
+  }
+
+  #isNew({ id, proposal }: SignedProposal): boolean {
+    const { boot, open, certificates } = this.#parts;
+    return !open.has(id) && !certificates.has(id) && !boot.mayHaveForgotten(proposal);
+  }
+
+  #beginPaid(nowMs: number): void {
+    const { open } = this.#parts;
+    // A certificate or the log may have brought the vote while it waited.
+    for (const signed of open.waiting.takePaid(nowMs, (each) => this.#isNew(each))) this.onBegun(open.begin(signed));
   }
 
   /** Takes part in a vote that has just begun here, with the records that have arrived before it. */

@@ -1,7 +1,6 @@
 import type { Motion } from '../byzantine/ballots/ballot.ts';
 import { type Digest, digestOf } from '../byzantine/digest.ts';
 import { Engine } from '../byzantine/engine.ts';
-import { encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId, SignedProposal } from '../byzantine/proposal.ts';
 import { emptyMemory, type Memory } from '../byzantine/ready.ts';
@@ -19,6 +18,7 @@ import {
   type StoredInstance,
 } from './vote-records.ts';
 import { newsOf } from './vote-views.ts';
+import { placesTakenBy, WaitingProposals } from './waiting-proposals.ts';
 
 /**
  * The most open votes at a node, in total and per proposer. Each proposer has an equal share of them, so that no member
@@ -26,8 +26,6 @@ import { newsOf } from './vote-views.ts';
  */
 const maxOpen = 4096;
 const maxOpenPerProposer = 256;
-/** A larger proposal counts as several votes. */
-const bytesPerVote = 8192;
 /** The most bytes of payloads of open votes. Each proposer has an equal share of them, too. */
 const maxPayloadBytes = 64 * 1024 * 1024;
 
@@ -36,6 +34,8 @@ const maxPayloadBytes = 64 * 1024 * 1024;
  * durable with the turn that makes them. The votes from the log fill no proposer's room, because the state limits them.
  */
 export class OpenVotes {
+  /** The proposals that have room here, and whose votes have not begun. */
+  readonly waiting: WaitingProposals;
   readonly #context: VoteContext;
   readonly #instances = new Map<ProposalId, Instance>();
   readonly #byProposer: number[];
@@ -50,6 +50,7 @@ export class OpenVotes {
 
   constructor(context: VoteContext) {
     this.#context = context;
+    this.waiting = new WaitingProposals(context.configuration.members.length, context.clock.monotonicMs());
     this.#byProposer = context.configuration.members.map(() => 0);
     this.#payloadBytes = context.configuration.members.map(() => 0);
     this.#emptyPayload = digestOf(context.trust.hashes.sha256(emptyBytes));
@@ -71,7 +72,7 @@ export class OpenVotes {
 
   /** The part that this vote has of all open votes of its proposer, from 0 to 1. */
   partOf({ proposal }: Instance): number {
-    return weightOf(proposal) / Math.max(1, this.#byProposer[proposal.proposal.proposer] ?? 1);
+    return placesTakenBy(proposal) / Math.max(1, this.#byProposer[proposal.proposal.proposer] ?? 1);
   }
 
   get(id: ProposalId): Instance | undefined {
@@ -84,7 +85,8 @@ export class OpenVotes {
 
   /** True if there is room for another vote of this proposer with this many bytes of payloads. */
   hasRoomFor(proposer: MemberIndex, payloadBytes: number): boolean {
-    return (this.#byProposer[proposer] ?? 0) < this.#maxPerProposer && this.#hasRoomForPayload(proposer, payloadBytes);
+    const places = (this.#byProposer[proposer] ?? 0) + this.waiting.placesOf(proposer);
+    return places < this.#maxPerProposer && this.#hasRoomForPayload(proposer, payloadBytes);
   }
 
   /** True if the token's share of this node's votes has room. One client can't keep the others from opening votes. */
@@ -93,7 +95,7 @@ export class OpenVotes {
     for (const instance of this) {
       const { proposal, by } = instance;
       if (proposal.proposal.proposer === this.#context.self && !this.#logged.has(instance))
-        room.add(by, instance.payloadBytes, weightOf(proposal));
+        room.add(by, instance.payloadBytes, placesTakenBy(proposal));
     }
     return room.fits(token, payloadBytes);
   }
@@ -135,7 +137,7 @@ export class OpenVotes {
 
   #freeRoom({ proposal: signed, payloadBytes }: Instance): void {
     const { proposer } = signed.proposal;
-    this.#byProposer[proposer] = (this.#byProposer[proposer] ?? 0) - weightOf(signed);
+    this.#byProposer[proposer] = (this.#byProposer[proposer] ?? 0) - placesTakenBy(signed);
     this.#count(proposer, -payloadBytes);
   }
 
@@ -145,11 +147,14 @@ export class OpenVotes {
     const lacking = [...(this.#byPayload.get(name) ?? [])].filter(({ payloads }) => !payloads.has(name));
     return lacking.filter((instance) => {
       const { proposer } = instance.proposal.proposal;
-      const bytes = this.#logged.has(instance) ? 0 : payload.length;
+      const isLogged = this.#logged.has(instance);
+      const bytes = isLogged ? 0 : payload.length;
       if (!this.#hasRoomForPayload(proposer, bytes)) return false;
       this.#count(proposer, bytes);
+      this.waiting.chargeBytes(proposer, bytes, this.#context.clock.monotonicMs());
       instance.payloads.set(name, payload);
-      this.#context.flush.save(payloadChange(instance.proposal.id, name, payload));
+      // The log has it. A copy here would stay in the database's files after its task was erased.
+      if (!isLogged) this.#context.flush.save(payloadChange(instance.proposal.id, name, payload));
       return true;
     });
   }
@@ -209,7 +214,7 @@ export class OpenVotes {
       this.#engineFor(memory, leftMs),
     );
     this.#instances.set(signed.id, instance);
-    this.#byProposer[proposer] = (this.#byProposer[proposer] ?? 0) + weightOf(signed);
+    this.#byProposer[proposer] = (this.#byProposer[proposer] ?? 0) + placesTakenBy(signed);
     this.#count(proposer, instance.payloadBytes);
     for (const { payloadDigest } of items) {
       if (payloadDigest === this.#emptyPayload) instance.payloads.set(payloadDigest, emptyBytes);
@@ -227,5 +232,3 @@ export class OpenVotes {
       new Engine({ motion, self, boot: boot.number, notary, timeoutMs: leftMs, viewMs: pace.viewMs, ...remembered }, clock.monotonicMs());
   }
 }
-
-const weightOf = (signed: SignedProposal): number => Math.ceil(encodeSignedProposal(signed).length / bytesPerVote);

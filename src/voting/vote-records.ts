@@ -26,7 +26,7 @@ import { Journal } from './journal.ts';
  *   `v` proposal        this node's ballot
  *   `x` proposal        this node's expiry
  *   `w` proposal value  a witness for one of this node's statements
- *   `d` proposal digest a payload
+ *   `d` proposal digest a payload, unless the proposal is from the log
  *   `c` proposal        a certificate; it replaces the eight records above
  *   `a` proposal        empty; marks a certificate of a vote by policy
  *   `e` number          evidence; the number is four bytes, big endian, from 0
@@ -303,7 +303,7 @@ function readVotes(hashes: Hashes, records: readonly VoteRecord[]): StoredVotes 
   const [boot] = of('boot');
   const [memories, ballots, expiries] = [new Map(of('memory')), new Map(of('ballot')), new Map(of('expiry'))];
   const logged = new Map(of('logged'));
-  const deadlines = new Map(of('deadline').map(([name, value]) => [name, found(decodeStrictly(value, readTime, writeTime))]));
+  const deadlines = new Map(of('deadline').map(([name, value]) => [name, found(decodeStrictly(value, readTime))]));
   return {
     boot: boot && readBoot(boot[1]),
     instances: of('proposal').map(([name, value]) => ({
@@ -322,9 +322,9 @@ function readVotes(hashes: Hashes, records: readonly VoteRecord[]): StoredVotes 
       .toSorted(([a], [b]) => (a < b ? -1 : 1))
       .map(([name, value]) => ({ ...found(decodeAccusation(value)), number: Number.parseInt(name, 16) })),
     repeats: of('repeat')
-      .map(([name, value]) => ({ key: digest(name), ...found(decodeStrictly(value, readRepeat, writeRepeat)) }))
+      .map(([name, value]) => ({ key: digest(name), ...found(decodeStrictly(value, readRepeat)) }))
       .toSorted((a, b) => a.firstMs - b.firstMs),
-    renewals: of('renewal').map(([name, value]) => ({ id: digest(name), ...found(decodeStrictly(value, readRenewal, writeRenewal)) })),
+    renewals: of('renewal').map(([name, value]) => ({ id: digest(name), ...found(decodeStrictly(value, readRenewal)) })),
   };
 }
 

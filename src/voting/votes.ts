@@ -183,7 +183,7 @@ export class Voting {
   }
 
   get hasOpen(): boolean {
-    return this.#open.size > 0;
+    return this.#open.size + this.#open.waiting.size > 0;
   }
 
   tick(): void {

@@ -1,5 +1,5 @@
 import { priceOf, prices } from '../intake/budgets.ts';
-import { gossipHeadBytes, isGossipFrame } from './gossip.ts';
+import { gossipHeadBytes, isGossipFrame, isGossipQuestion } from './gossip.ts';
 import { weighFrame } from './pack.ts';
 import { isPartitionFrame } from './partition.ts';
 
@@ -9,5 +9,6 @@ import { isPartitionFrame } from './partition.ts';
  */
 export function priceOfUrgent(frame: Uint8Array): number {
   const price = isPartitionFrame(frame) ? prices.watched + priceOf(frame, prices.listedKibibyte) : priceOf(frame);
-  return price + prices.value * weighFrame(frame, isGossipFrame(frame) ? gossipHeadBytes : 1);
+  const question = isGossipQuestion(frame) ? prices.gossipQuestion : 0;
+  return price + question + prices.value * weighFrame(frame, isGossipFrame(frame) ? gossipHeadBytes : 1);
 }

@@ -1,5 +1,4 @@
 import { unreachable } from '../core/assert.ts';
-import { copyBytes } from '../core/bytes.ts';
 import type { AgentId, LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
 import { linkVersions } from '../core/link-versions.ts';
 import type { RaftMessage } from '../raft/messages.ts';
@@ -207,10 +206,11 @@ function readFrame(kind: Frame['kind'] | undefined, r: FieldReader, admits: (val
   }
 }
 
+/** Views of the frame. The leader copies only those that it takes. */
 function readCommands(r: FieldReader): Uint8Array[] {
   const value = r.any();
   const isCommand = (item: unknown): item is Uint8Array => item instanceof Uint8Array && item.length <= maxCommandBytes;
-  if (Array.isArray(value) && value.length <= maxItems && value.every(isCommand)) return value.map(copyBytes);
+  if (Array.isArray(value) && value.length <= maxItems && value.every(isCommand)) return value;
   r.reject();
   return [];
 }

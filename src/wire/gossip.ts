@@ -30,6 +30,12 @@ interface GossipFrame {
 
 export const isGossipFrame = (frame: Uint8Array): boolean => frame[0] === gossipMark;
 
+/** True for a digest, or a request for missing writes. */
+export function isGossipQuestion(frame: Uint8Array): boolean {
+  const kind = kinds[frame[2] ?? kinds.length];
+  return isGossipFrame(frame) && (kind === 'digest' || kind === 'need');
+}
+
 /** True for a frame of another release, which is normal while the cluster is being upgraded. */
 export const isOfOtherVersion = (frame: Uint8Array): boolean => isGossipFrame(frame) && frame[1] !== version;
 

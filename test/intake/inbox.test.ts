@@ -60,6 +60,14 @@ describe('intake: frames that wait for a turn', () => {
     expect(taken).to.equal(4);
   });
 
+  it('are paid for when they arrive, so that a flood is refused before the next turn', () => {
+    const { inbox, budgets } = inboxWith();
+
+    for (let i = 0; i < 12_500; i++) inbox.put(n1, Uint8Array.of(0));
+
+    expect([budgets.admits(n1), budgets.admits(n2)]).to.deep.equal([false, true]);
+  });
+
   it('are dropped, whether they wait or arrive, once their sender has spent its budget', () => {
     const { inbox, budgets, counters } = inboxWith();
     for (const byte of [1, 2, 3]) for (const from of [n1, n2]) inbox.put(from, Uint8Array.of(byte));

@@ -65,6 +65,6 @@ describe('replica: frames that are cheap to send and expensive to read', () => {
   it('heads of its own log, which it needs not check: reads some hundred a second', () => {
     const head = { node: self, index: 1, chain: new Uint8Array(32), signature: new Uint8Array(64) };
 
-    expect(droppedOf({ kind: 'heads', heads: times(10, () => head) }, 1000)).to.be.within(790, 810);
+    expect(droppedOf({ kind: 'heads', heads: times(10, () => head) }, 1000)).to.be.within(810, 830);
   });
 });

@@ -159,21 +159,13 @@ describe('votes: the admission of a proposal', () => {
     const count = (nowMs: number, signed: SignedProposal = onMembers, staysOpen = false): number => {
       for (let taken = 0; taken < 200; taken++) {
         const id = `${made++}` as SignedProposal['id'];
-        const charge = admissions.offer({ ...signed, id }, nowMs);
-        if (charge === undefined) return taken;
-        charge();
+        if (!admissions.admit({ ...signed, id }, nowMs)) return taken;
         if (staysOpen) open.add(id);
       }
       return 200;
     };
     return { count, open };
   }
-
-  it('depends only on room for an ordinary vote', () => {
-    const ordinary = proposalWith({ options: ['abort', 'approve'] });
-
-    expect([door(true).count(0, ordinary), door(false, [2]).count(0, ordinary)]).to.deep.equal([200, 0]);
-  });
 
   it('takes 64 votes on the members of each proposer at once, and then one in ten minutes', () => {
     const { count } = door(true);

@@ -121,6 +121,8 @@ export class LoneMember {
     const budgets = new Budgets<NodeId>(clock, 10_000_000);
     const charge = budgets.charge.bind(budgets);
     budgets.charge = (price) => charge(((this.charged += price), price));
+    const receive = budgets.receive.bind(budgets);
+    budgets.receive = (sender, price) => receive(sender, ((this.charged += price), price));
     const log = (_: unknown, message = ''): void => void this.logs.push(message);
     const options: VotesOptions = {
       self: nodeOf(0),

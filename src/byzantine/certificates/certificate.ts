@@ -1,5 +1,5 @@
 import { assert } from '../../core/assert.ts';
-import { abstain, type BatchSignature, bitmapOf, hasBit, type SignedBallot } from '../ballots/ballot.ts';
+import { abstain, type BatchSignature, bitmapOf, hasBit, isBitmap, type SignedBallot } from '../ballots/ballot.ts';
 import { expired, split } from '../ballots/witness.ts';
 import type { Hashes, VerifySignature } from '../crypto.ts';
 import { type ByteReader, type ByteWriter, decodeStrictly, encode, label } from '../encoding/bytes.ts';
@@ -86,6 +86,7 @@ function readRaw(reader: ByteReader): Raw {
   const attestation = readAttestation(reader);
   const memberCount = reader.u16(1, maxMembers);
   const bitmap = reader.fixed(Math.ceil(memberCount / 8));
+  if (!isBitmap(bitmap, memberCount)) reader.fail();
   const signers = Array.from({ length: memberCount }, (_, member) => member).filter((member) => hasBit(bitmap, member));
   return {
     attestation,
@@ -109,7 +110,7 @@ export function encodeCertificate(certificate: Certificate): Uint8Array {
 /** Decodes a certificate from an untrusted source. It checks only that the bytes are well formed. */
 export function decodeCertificate(hashes: Hashes, bytes: Uint8Array): Certificate | undefined {
   if (bytes.length > maxCertificateBytes) return undefined;
-  const raw = decodeStrictly(bytes, readRaw, writeRaw);
+  const raw = decodeStrictly(bytes, readRaw);
   const proposal = raw && decodeSignedProposal(hashes, raw.proposal);
   return raw && proposal && { ...raw, proposal };
 }

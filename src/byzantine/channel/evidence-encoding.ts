@@ -59,4 +59,4 @@ export const encodeAccusation = (accusation: Accusation): Uint8Array => encode(a
 /**
  * Decodes evidence from an untrusted source. It checks only that the bytes are well formed; `isProven` checks the rest.
  */
-export const decodeAccusation = (bytes: Uint8Array): Accusation | undefined => decodeStrictly(bytes, readAccusation, writeAccusation);
+export const decodeAccusation = (bytes: Uint8Array): Accusation | undefined => decodeStrictly(bytes, readAccusation);

@@ -56,7 +56,7 @@ export const encodeAnnouncement = (announcement: KeyAnnouncement, sign: Sign): U
 export const isAnnouncement = (bytes: Uint8Array): boolean => bytes[0] === (magic & 0xff) && bytes[1] === magic >> 8;
 
 /** Decodes an announcement from an untrusted source. Its signature is not checked. */
-export const decodeAnnouncement = (bytes: Uint8Array): SignedKeyAnnouncement | undefined => decodeStrictly(bytes, readSigned, writeSigned);
+export const decodeAnnouncement = (bytes: Uint8Array): SignedKeyAnnouncement | undefined => decodeStrictly(bytes, readSigned);
 
 /** True if the signature is by the node with this identity. */
 export const isAnnouncementSigned = (

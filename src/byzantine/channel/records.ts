@@ -1,7 +1,7 @@
 import { assert } from '../../core/assert.ts';
 import type { SignedAttestation } from '../certificates/attestation.ts';
 import type { SignedBallot, SignedExpiry } from '../ballots/ballot.ts';
-import { ByteReader, ByteWriter, encode } from '../encoding/bytes.ts';
+import { ByteReader, ByteWriter, decodeStrictly, encode } from '../encoding/bytes.ts';
 import { maxCertificateBytes } from '../certificates/certificate.ts';
 import type { Digest } from '../digest.ts';
 import {
@@ -179,15 +179,8 @@ export function encodeMessage(proposal: ProposalId, message: ByzantineMessage): 
   return encode(message, (writer) => writeStatementMessage(writer.u8(numbers.statement), proposal, message));
 }
 
-/**
- * Decodes a record from an untrusted source. It need not be encoded again for comparison: each field has only one
- * encoding, and hashes are computed from the decoded values.
- */
-export function decodeRecord(bytes: Uint8Array): FrameRecord | undefined {
-  const reader = new ByteReader(bytes);
-  const record = readRecord(reader);
-  return reader.done ? record : undefined;
-}
+/** Decodes a record from an untrusted source. */
+export const decodeRecord = (bytes: Uint8Array): FrameRecord | undefined => decodeStrictly(bytes, readRecord);
 
 /** Packs encoded records, in order, into as few payloads as the limits allow. Each record fits in a payload. */
 export function packRecords(records: readonly Uint8Array[]): Uint8Array[] {

@@ -1,5 +1,5 @@
 import { assert } from '../../core/assert.ts';
-import { concatBytes, copyBytes, emptyBytes, equalBytes } from '../../core/bytes.ts';
+import { concatBytes, copyBytes, emptyBytes } from '../../core/bytes.ts';
 import { hashBytes } from '../crypto.ts';
 import { type Digest, digest, digestOf } from '../digest.ts';
 
@@ -232,9 +232,9 @@ export class ByteReader {
 
   /** Reads UTF-8 text of `min` to `max` bytes. */
   text(min: number, max: number): string {
-    const bytes = this.fixed(this.u16(min, max));
+    const at = this.#take(this.u16(min, max));
     try {
-      return decoder.decode(bytes);
+      return at === undefined ? '' : decoder.decode(this.#bytes.subarray(at, this.#offset));
     } catch {
       this.#ok = false;
       return '';
@@ -269,18 +269,13 @@ export class ByteReader {
 const noDigest = digest('0'.repeat(2 * hashBytes));
 
 /**
- * Decodes all bytes with `read`. Returns `undefined` if they are malformed, if some are left, or if `write` would
- * produce different bytes. So hashed and authenticated values have only one encoding.
+ * Decodes all bytes with `read`. Returns `undefined` if they are malformed, or if some are left. `read` must refuse
+ * spare bits that are set, because a hashed or authenticated value may have only one encoding.
  */
-export function decodeStrictly<T>(
-  bytes: Uint8Array,
-  read: (reader: ByteReader) => T,
-  write: (writer: ByteWriter, value: T) => void,
-): T | undefined {
+export function decodeStrictly<T>(bytes: Uint8Array, read: (reader: ByteReader) => T): T | undefined {
   const reader = new ByteReader(bytes);
   const value = read(reader);
-  if (!reader.done) return undefined;
-  return equalBytes(encode(value, write), bytes) ? value : undefined;
+  return reader.done ? value : undefined;
 }
 
 /** Idle writers for reuse, because allocating a buffer costs more than filling it. Nested encodings need one each. */

@@ -91,7 +91,7 @@ export function encodeSignedProposal(signed: SignedProposal): Uint8Array {
  * `bytes`.
  */
 export function decodeSignedProposal(hashes: Hashes, bytes: Uint8Array): SignedProposal | undefined {
-  const decoded = decodeStrictly(bytes, readSignedProposal, writeSignedProposal);
+  const decoded = decodeStrictly(bytes, readSignedProposal);
   if (decoded === undefined) return undefined;
   const content = bytes.subarray(0, bytes.length - signatureBytes);
   const signed = { id: digestOf(hashes.sha256(labelled(labels.proposal, content))), ...decoded };
@@ -131,8 +131,7 @@ function readMember(reader: ByteReader): Member {
 export const encodeConfiguration = (configuration: EpochConfiguration): Uint8Array => encode(configuration, writeConfiguration);
 
 /** Decodes a configuration from an untrusted source. It checks only that the bytes are well formed. */
-export const decodeConfiguration = (bytes: Uint8Array): EpochConfiguration | undefined =>
-  decodeStrictly(bytes, readConfiguration, writeConfiguration);
+export const decodeConfiguration = (bytes: Uint8Array): EpochConfiguration | undefined => decodeStrictly(bytes, readConfiguration);
 
 const configurationDigests = new WeakMap<EpochConfiguration, Digest>();
 

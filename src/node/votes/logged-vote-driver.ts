@@ -8,7 +8,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Command } from '../../state/commands.ts';
 import type { LoggedProposal, LoggedVote } from '../../state/logged-votes.ts';
 import { isAwaited, isProposed } from '../../state/vote-rules.ts';
-import { type CommittedVote, maxVotesInAgreement } from '../../voting/from-log.ts';
+import { type CommittedVote, loggedBytes, maxVotesInAgreement } from '../../voting/from-log.ts';
 import type { Voting } from '../../voting/votes.ts';
 
 /** A pass over the votes takes about a microsecond for each, and looks at the waits of their tasks. */
@@ -76,7 +76,7 @@ export class LoggedVoteDriver {
     const ended = votes.ended.get(key);
     voting.fromLog((fromLog) => {
       if (open !== undefined) fromLog.follow(this.#undecided([open], voting));
-      if (ended !== undefined) fromLog.takeCertificate(ended.id, bytesOf(ended.certificate));
+      if (ended !== undefined) fromLog.takeCertificate(ended.id, loggedBytes(ended.certificate));
     });
     return (open?.proposal ?? ended)?.id;
   }
@@ -141,14 +141,12 @@ export class LoggedVoteDriver {
 function commandToPropose({ key, terms, proposal }: LoggedVote, voting: Voting): Command | undefined {
   const n = voting.configuration.members.length;
   if (faultTolerance(n) === 0) return undefined;
-  const before = proposal && decodeSignedProposal(nodeHashes, bytesOf(proposal.signed))?.proposal;
+  const before = proposal && decodeSignedProposal(nodeHashes, loggedBytes(proposal.signed))?.proposal;
   // The members may have changed since the handler has asked.
   const minSupport = Math.min(n, Math.max(byzantineQuorum(n), terms.minSupport ?? 0));
   const signed = voting.sign({ ...terms, minSupport, payload: new TextEncoder().encode(terms.payload) }, before);
   return 'code' in signed ? undefined : { op: 'ProposeVote', key, proposal: forLog(signed) };
 }
-
-const bytesOf = (base64: string): Uint8Array => new Uint8Array(Buffer.from(base64, 'base64'));
 
 export const forLog = (signed: SignedProposal): Pick<LoggedProposal, 'id' | 'epoch' | 'signed'> => ({
   id: signed.id,

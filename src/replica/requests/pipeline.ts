@@ -1,3 +1,4 @@
+import { copyBytes } from '../../core/bytes.ts';
 import { empty } from '../../core/empty.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
@@ -218,11 +219,13 @@ export class Pipeline implements Proposer {
    * Returns false if followers may not send such a command, or if the sender has no room or budget left. Then the
    * command isn't even read, and an honest node sends it again.
    */
-  takeForwarded(from: NodeId, bytes: Uint8Array): boolean {
+  takeForwarded(from: NodeId, forwarded: Uint8Array): boolean {
     // If this node doesn't lead, the sender retries.
     const { raft, applier, budgets, leader } = this.#context;
     if (raft.role !== 'leader') return true;
-    if (budgets.isOverdrawn || !this.#queue.fits(from, bytes.length)) return false;
+    if (budgets.isOverdrawn || !this.#queue.fits(from, forwarded.length)) return false;
+    // A command that waits must not keep its whole frame in memory.
+    const bytes = copyBytes(forwarded);
     const command = this.#decoding.decode(from, bytes);
     if (command === undefined) return false;
     if (command instanceof Flaw || !mayForward(this.#context, from, command)) {
@@ -237,6 +240,7 @@ export class Pipeline implements Proposer {
     // Honest nodes refuse these themselves, and the first half of the reserve is for those on their way.
     if (this.#context.room.ofCluster === 2 && this.#context.refusalOf?.(sent) !== undefined) return false;
     const isOpening = sent.op === 'OpenSession' && !sessions.knows(sent.nonce, by);
+    if (isOpening) budgets.charge(prices.opening);
     if (isOpening && !this.#openings.serve(from, 1, () => {})) return false;
     const isUnchecked = session > applier.index;
     // A session beyond the log may be the next one that another node opens.

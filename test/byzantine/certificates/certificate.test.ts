@@ -68,6 +68,18 @@ describe('byzantine: certificates', () => {
     });
   }
 
+  it('has one encoding only, also in the spare bits of its list of signers', () => {
+    const bytes = encodeCertificate(new Electorate(4).certificate());
+
+    const doubled = [...bytes.entries()].filter(([at, byte]) => {
+      const flipped = bytes.with(at, byte ^ 0x80);
+      const decoded = decodeCertificate(nodeHashes, flipped);
+      return decoded !== undefined && Buffer.compare(encodeCertificate(decoded), flipped) !== 0;
+    });
+
+    expect(doubled).to.deep.equal([]);
+  });
+
   it('is invalid if it is truncated or has trailing bytes', () => {
     const electorate = new Electorate(4);
     const bytes = encodeCertificate(electorate.certificate());

@@ -58,15 +58,10 @@ describe('byzantine: fields of bytes', () => {
     ).to.deep.equal([0, 255]);
   });
 
-  it('are strict only if the writer would write them so', () => {
-    const decode = (byte: number): number | undefined =>
-      decodeStrictly(
-        Uint8Array.of(byte),
-        (reader) => reader.u8() % 2,
-        (writer, value) => void writer.u8(value),
-      );
+  it('are decoded only if none is missing or left over', () => {
+    const decode = (length: number): number | undefined => decodeStrictly(new Uint8Array(length), (reader) => reader.u16());
 
-    expect([1, 3].map(decode)).to.deep.equal([1, undefined]);
+    expect([1, 2, 3].map(decode)).to.deep.equal([undefined, 0, undefined]);
   });
 });
 
