@@ -94,8 +94,9 @@ export const realFloods: Readonly<Record<string, Lie<VotingLiar>>> = {
   'messages to a swarm': ({ clusterTag }, round) => [
     encodeBroadcast(clusterTag, { kind: 'broadcast', id: round, swarm: 'x', message: JSON.stringify('x'.repeat(60_000)) }),
   ],
-  'votes that stay open': (liar, round) => propose(liar, round, 8, 604_800_000),
   'votes of a thousand items': (liar, round) => propose(liar, round, 0, 100),
+  // After the others, because these fill the liar's room for good.
+  'votes that stay open': (liar, round) => propose(liar, round, 8, 604_800_000),
   'words about votes that do not exist': (liar) => {
     const unknown = () => digest(bytesToHex(noise(liar, 32)));
     liar.vote(...times(liar, maxRecords, () => ({ type: 'want', proposal: unknown(), value: unknown() }) as const));

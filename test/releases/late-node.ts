@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { floorVersion, newestVersion } from '../../src/state/versions.ts';
 import { json, until } from '../support/polling.ts';
-import { type Build, today } from './build.ts';
+import { type Build, today } from '../support/build.ts';
 import { call, readAll, store, type Storing } from './stored-data.ts';
 
 export type Stored = Awaited<ReturnType<typeof readAll>>;

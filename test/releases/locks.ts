@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { until } from '../support/polling.ts';
-import { today } from './build.ts';
+import { today } from '../support/build.ts';
 import type { Program, Run } from './programs.ts';
 import { call } from './stored-data.ts';
 import type { Work } from './unfinished-work.ts';

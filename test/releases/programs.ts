@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { defined } from '../../src/core/assert.ts';
 import { codeOf } from '../../src/core/errors.ts';
-import type { Build } from './build.ts';
+import type { Build } from '../support/build.ts';
 
 export interface Run {
   /** The package, executable and Python client that the program uses. */

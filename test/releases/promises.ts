@@ -15,7 +15,7 @@ import { buildCommit } from '../../tools/build/built-commit.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 import { floorVersion } from '../../src/state/versions.ts';
 import { until } from '../support/polling.ts';
-import { Build, today } from './build.ts';
+import { Build, today } from '../support/build.ts';
 import { missing, textOf } from './facts.ts';
 import { openWithLateNode, type Stored } from './late-node.ts';
 import { heldLock, lockCalls, lockCommands, pythonLocks } from './locks.ts';

@@ -1,6 +1,6 @@
 import type { TaskSubmission } from '../../src/client/index.ts';
 import { served } from '../support/polling.ts';
-import type { Build } from './build.ts';
+import type { Build } from '../support/build.ts';
 
 const hourMs = 3_600_000;
 

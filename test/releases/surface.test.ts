@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { today } from './build.ts';
+import { today } from '../support/build.ts';
 import { type Fact, factsIn, missing, textOf } from './facts.ts';
 import { surfaceOf } from './surface.ts';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Command, Help } from 'commander';
-import type { Build } from './build.ts';
+import type { Build } from '../support/build.ts';
 import type { Fact } from './facts.ts';
 import { typeFacts } from './type-facts.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { API, type Checker, type Signature, SignatureKind, SymbolFlags, type Type } from 'typescript/sync';
 import { defined } from '../../src/core/assert.ts';
-import type { Build } from './build.ts';
+import type { Build } from '../support/build.ts';
 import type { Fact } from './facts.ts';
 
 /** The exports of a build's public entries with their signatures and fields, as the compiler sees them. */

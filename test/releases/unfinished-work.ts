@@ -9,7 +9,7 @@ import { parse } from 'csv-parse/sync';
 import { freeRange } from '../../daemon/node/addresses.ts';
 import { until } from '../support/polling.ts';
 import { saved, tableIn } from '../support/executor/workbooks.ts';
-import { type Build, today } from './build.ts';
+import { type Build, today } from '../support/build.ts';
 import type { Run } from './programs.ts';
 import { call } from './stored-data.ts';
 

@@ -2,30 +2,40 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '../../src/client/index.ts';
+import { median } from '../../daemon/cli/median.ts';
 import { Loops } from '../../daemon/bench/loops.ts';
 import { Writers } from '../../daemon/bench/writers.ts';
 import { readGenesis } from '../../daemon/node/genesis.ts';
 import { floods, realFloods } from '../../sim/attacks/floods.ts';
 import { messageOf } from '../../src/core/errors.ts';
+import { judged } from '../../test/support/judged-build.ts';
 import { post, until } from '../../test/support/polling.ts';
 import { ProcessCluster } from '../../test/support/processes/process-cluster.ts';
 import { isAlive } from '../../test/support/processes/is-alive.ts';
 import { askProbe } from './probing.ts';
 
 // Runs seven real nodes of which two flood the others, F of them, and prints what the honest ones still do:
-// `npm run test:floods -- [SECONDS] [FLOOD]`. Each flood is followed by a rest of the same length, with the same load:
-// writes and votes. Fails if a process ends, a pause is too long, or the floods take more than half of either.
-// It needs Linux.
+// `npm run test:floods -- [SECONDS] [FLOOD…]`. The load is writes and votes. It is measured for SECONDS before each
+// flood, during it, and from 10 s after its end. Each flood is judged alone. A FLOOD is a part of the name of a flood
+// to run, and BUILT names another built checkout for the nodes. It needs Linux.
 
 const honest = [1, 2, 3, 4, 5];
 const maxPauseMs = 200;
+const recoveryMs = 10_000;
+/** The least rates, beside those before the flood. */
+const least = { during: 0.5, after: 0.9 };
 const flooder = fileURLToPath(new URL('../../test/support/attacks/flooder.js', import.meta.url));
-const [seconds = '60', only] = process.argv.slice(2);
-const names = Object.keys({ ...floods, ...realFloods }).filter((name) => only === undefined || name.includes(only));
-const phaseMs = (Number(seconds) * 1000) / (2 * names.length);
+const [seconds = '10', ...only] = process.argv.slice(2);
+const phaseMs = Number(seconds) * 1000;
+const known = Object.keys({ ...floods, ...realFloods });
+const names = known.filter((name) => only.length === 0 || only.some((part) => name.includes(part)));
+if (!(phaseMs > 0) || names.length === 0) {
+  process.stderr.write(`usage: npm run test:floods -- [SECONDS] [FLOOD…]\nthe floods are:\n${known.map((name) => `  ${name}\n`).join('')}`);
+  process.exit(2);
+}
 
-process.env['NODE_OPTIONS'] = `--import ${new URL('pause-probe.js', import.meta.url).href}`;
-const cluster = await ProcessCluster.up(7, '--votes-auto-approve', 'load');
+process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} --import ${new URL('pause-probe.js', import.meta.url).href}`;
+const cluster = await ProcessCluster.of(judged, 7, '--votes-auto-approve', 'load');
 const print = (...cells: readonly (string | number)[]): void => {
   const [first = '', ...rest] = cells.map(String);
   process.stdout.write(`${first.padEnd(38)}${rest.map((cell) => cell.padStart(10)).join('')}\n`);
@@ -34,7 +44,9 @@ const print = (...cells: readonly (string | number)[]): void => {
 async function corrupt(node: number, accomplice: number): Promise<ChildProcess> {
   const { members } = await readGenesis(join(cluster.directory, 'genesis.json'));
   await cluster.dev('kill', node);
-  const child = fork(flooder, [cluster.directory, String(node), members[accomplice - 1]?.nodeId ?? '', ...cluster.endpoints]);
+  const args = [cluster.directory, String(node), members[accomplice - 1]?.nodeId ?? '', ...cluster.endpoints];
+  // Linux divides the cores among sessions. In this one, a flooder would take its time from the load.
+  const child = fork(flooder, args, { detached: true });
   child.on('error', () => void end(1));
   await new Promise((resolve) => child.once('message', resolve));
   return child;
@@ -78,13 +90,18 @@ interface Measured {
 
 async function measure(ms: number): Promise<Measured> {
   const cpu = () => scrape('process_cpu_seconds_total');
-  const [before, decidedBefore, sinceMs, used] = [load.acknowledged, decided, performance.now(), await cpu()];
+  const used = await cpu();
+  const writesBefore = load.acknowledged;
+  const decidedBefore = decided;
+  const sinceMs = performance.now();
   await new Promise((resolve) => setTimeout(resolve, ms));
   const perSecond = 1000 / (performance.now() - sinceMs);
+  const writes = (load.acknowledged - writesBefore) * perSecond;
+  const votes = (decided - decidedBefore) * perSecond;
   const spent = (await cpu()).map((now, node) => now - (used[node] ?? 0));
   return {
-    writes: Math.round((load.acknowledged - before) * perSecond),
-    votes: Math.round(10 * (decided - decidedBefore) * perSecond) / 10,
+    writes,
+    votes,
     cpu: Math.round(100 * Math.max(...spent) * perSecond),
     pause: Math.round(Math.max(...(await Promise.all(honest.map(takeLongestPause))))),
   };
@@ -98,6 +115,36 @@ async function end(code: number): Promise<never> {
 }
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => void end(1));
 
+/** Runs a flood, and prints its row. Returns what it has missed, and the measurement after it. */
+async function judge(
+  name: string,
+  before: Pick<Measured, 'writes' | 'votes'>,
+): Promise<{ readonly misses: readonly string[]; readonly after: Measured }> {
+  for (const attacker of attackers) attacker.send(name);
+  const during = await measure(phaseMs);
+  for (const attacker of attackers) attacker.send('');
+  const recovery = await measure(recoveryMs);
+  const after = await measure(phaseMs);
+  const writes = [
+    { what: 'writes during it', ratio: during.writes / before.writes, limit: least.during },
+    { what: 'writes after it', ratio: after.writes / before.writes, limit: least.after },
+  ];
+  // One caller's votes are too few for a close limit.
+  const votes = [
+    { what: 'votes during it', ratio: during.votes / before.votes, limit: least.during },
+    { what: 'votes after it', ratio: after.votes / before.votes, limit: least.during },
+  ];
+  const pauseMs = Math.max(during.pause, recovery.pause, after.pause);
+  const memory = Math.round(Math.max(...(await scrape('process_resident_memory_bytes'))) / 2 ** 20);
+  const cells = (ratios: typeof writes): string[] => ratios.map(({ ratio }) => ratio.toFixed(2));
+  print(name, Math.round(before.writes), ...cells(writes), before.votes.toFixed(1), ...cells(votes), during.cpu, pauseMs, memory);
+  // Without a rate before the flood, the ratio is no finite number.
+  const low = [...writes, ...votes].filter(({ ratio, limit }) => !Number.isFinite(ratio) || ratio < limit);
+  const misses = low.map(({ what, ratio, limit }) => `${name}: ${what} were ${ratio.toFixed(2)} of those before; the limit is ${limit}`);
+  if (pauseMs > maxPauseMs) misses.push(`${name}: a node paused for ${pauseMs} ms; the limit is ${maxPauseMs} ms`);
+  return { misses, after };
+}
+
 let isEndured = false;
 try {
   attackers.push(await corrupt(6, 7));
@@ -110,28 +157,20 @@ try {
   );
   loops.add(loops.repeat(0, () => vote(1 + (decided % honest.length))));
   await measure(10_000);
-  print('flood', 'writes/s', 'at rest', 'votes/s', 'at rest', 'CPU %', 'at rest', 'pause ms', 'at rest', 'MiB');
-  const all: (readonly [flooded: Measured, rest: Measured])[] = [];
+  print('flood', 'writes/s', 'during', 'after', 'votes/s', 'during', 'after', 'CPU %', 'pause ms', 'MiB');
+  const misses: string[] = [];
+  const calm = [await measure(phaseMs)];
   for (const name of names) {
-    for (const attacker of attackers) attacker.send(name);
-    const flooded = await measure(phaseMs);
-    for (const attacker of attackers) attacker.send('');
-    const rest = await measure(phaseMs);
-    const memory = Math.round(Math.max(...(await scrape('process_resident_memory_bytes'))) / 2 ** 20);
-    print(name, flooded.writes, rest.writes, flooded.votes, rest.votes, flooded.cpu, rest.cpu, flooded.pause, rest.pause, memory);
-    all.push([flooded, rest]);
+    // One lucky measurement must not fail the next flood.
+    const usual = (what: 'writes' | 'votes'): number => median(calm.slice(-3).map((each) => each[what]));
+    const verdict = await judge(name, { writes: usual('writes'), votes: usual('votes') });
+    misses.push(...verdict.misses);
+    calm.push(verdict.after);
   }
-  const mean = (what: keyof Measured, phase: 0 | 1): number => all.reduce((sum, pair) => sum + pair[phase][what], 0) / all.length;
-  const loads = ['writes', 'votes'] as const;
-  print('mean', ...loads.flatMap((what) => [mean(what, 0).toFixed(1), mean(what, 1).toFixed(1)]));
-  // The work that a flood leaves behind can fall into the rest.
-  const pauseMs = Math.max(...all.flat().map(({ pause }) => pause));
-  print('longest pause, ms', pauseMs);
   await loops.stop();
   for (const client of clients) client.close();
-  const ended = honest.filter((node) => !isAlive(cluster.pid(node)));
-  print('honest processes that ended', ended.length);
-  isEndured = ended.length === 0 && pauseMs <= maxPauseMs && loads.every((what) => mean(what, 0) > mean(what, 1) / 2);
+  for (const miss of misses) process.stdout.write(`MISSED ${miss}\n`);
+  isEndured = misses.length === 0;
 } catch (error) {
   process.stderr.write(`${messageOf(error)}\n`);
 } finally {

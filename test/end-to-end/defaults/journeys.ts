@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { sheetOf } from '../../support/executor/workbooks.ts';
 import { OwnMachine } from '../../support/processes/own-machine.ts';
 import { freePorts } from '../../support/processes/ports.ts';
-import { judged } from './judged-build.ts';
+import { judged } from '../../support/judged-build.ts';
 
 /** A coding tool that makes a change, and quotes all that it can see. It prints the events of Claude Code. */
 const talkativeTool = `#!/usr/bin/env node

@@ -9,7 +9,7 @@ import { json, until } from '../../support/polling.ts';
 import { logTo, makeDirectory, removeDirectory } from '../../support/processes/daemon-logs.ts';
 import { freePorts } from '../../support/processes/ports.ts';
 import { startPython } from '../../support/processes/python.ts';
-import { judged } from './judged-build.ts';
+import { judged } from '../../support/judged-build.ts';
 
 /** One real node of the judged build, with default settings, and the programs that a test starts beside it. */
 export class Stage {

@@ -1,8 +1,8 @@
-import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient, createWorker } from '../../../src/client/index.ts';
+import { filesWith } from '../../support/processes/daemon-logs.ts';
 import { Daemons } from '../../support/processes/daemons.ts';
 import { posting, putKey, served, until, untilSlowly } from '../../support/polling.ts';
 import { inProcess, servedCommand } from '../../support/processes/executable.ts';
@@ -20,13 +20,6 @@ async function endsAt(url: string | undefined): Promise<readonly { readonly id: 
     ({ cursor } = page);
   }
   return ends;
-}
-
-async function filesWith(directory: string, text: string): Promise<readonly string[]> {
-  const found: string[] = [];
-  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' }))
-    if ((await readFile(join(directory, name)).catch(() => undefined))?.includes(text) === true) found.push(name);
-  return found;
 }
 
 describe('end to end: the history', function () {

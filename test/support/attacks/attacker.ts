@@ -179,6 +179,11 @@ export class Attacker implements VotingLiar {
       }
   }
 
+  /** Connects again. The frames that it has sent, and that the others have not read yet, are lost. */
+  reconnect(): void {
+    for (const node of this.others) this.#transport?.dropLink(node);
+  }
+
   async stop(): Promise<void> {
     clearInterval(this.#pings);
     await this.#transport?.stop();

@@ -1,5 +1,6 @@
 import type { StdioOptions } from 'node:child_process';
 import { closeSync, existsSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -49,3 +50,11 @@ export const mochaHooks: Mocha.RootHookObject = {
     if (logs.length > 0) process.stderr.write(`${new Date().toISOString()} failed: ${this.currentTest.fullTitle()}\n${logs.join('\n')}\n`);
   },
 };
+
+/** The files below a directory that contain the text. */
+export async function filesWith(directory: string, text: string): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' }))
+    if ((await readFile(join(directory, name)).catch(() => undefined))?.includes(text) === true) found.push(name);
+  return found;
+}

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'smol-toml';
+import type { Build } from '../build.ts';
 import { checkAnswers, expectDescribed } from '../api/described.ts';
 import { json, until } from '../polling.ts';
 import { logTo, makeDirectory, removeDirectory } from './daemon-logs.ts';
@@ -24,6 +25,12 @@ export class ProcessCluster {
 
   static up(nodes: number, ...flags: string[]): Promise<ProcessCluster> {
     return ProcessCluster.withKeys({}, nodes, ...flags);
+  }
+
+  /** A cluster of another build, such as a release. Its answers are not compared with its `/openapi.json`. */
+  static async of(build: Build, nodes: number, ...flags: string[]): Promise<ProcessCluster> {
+    const directory = makeDirectory();
+    return new ProcessCluster(directory, await build.createCluster(directory, nodes, ...flags));
   }
 
   /** A cluster with these keys in the node.toml of each node. */

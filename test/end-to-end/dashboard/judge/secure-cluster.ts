@@ -9,7 +9,7 @@ import { until } from '../../../support/polling.ts';
 import { logTo, makeDirectory, removeDirectory } from '../../../support/processes/daemon-logs.ts';
 import { freePorts } from '../../../support/processes/ports.ts';
 import { steady } from '../../../support/processes/process-cluster.ts';
-import { judged } from '../../defaults/judged-build.ts';
+import { judged } from '../../../support/judged-build.ts';
 
 export const nodeNames: readonly string[] = ['node-1', 'node-2', 'node-3', 'node-4'];
 
