@@ -7,7 +7,7 @@ import type { Decision } from './decisions.ts';
 import { accepted, type CommandOutcome, type ApplyContext, done, refused, unknownTask, wrongState } from './apply-context.ts';
 import { keyLength, maxOpenings } from './bounds.ts';
 import { isPlain } from './secrets.ts';
-import { isAwaited } from './vote-rules.ts';
+import { closeVote, isAwaited } from './vote-rules.ts';
 import { isTerminal } from '../tasks/task.ts';
 import { mayForce } from './force.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
@@ -50,7 +50,7 @@ function endVote(context: ApplyContext, { option, certificate, decision, ...acti
   const vote = context.votes.withId(action.proposal);
   if (vote?.proposal === undefined) return unknownVote;
   const { key, asker, terms } = vote;
-  context.votes.delete(vote);
+  closeVote(context, vote);
   if (asker.is === 'step') {
     const task = context.tasks.record(asker.task);
     if (task !== undefined && isAwaited(context, vote)) endWait(context, task, asker.step, { value: decision });

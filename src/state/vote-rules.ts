@@ -67,6 +67,17 @@ export function isAwaited({ tasks }: Pick<ApplyContext, 'tasks'>, { asker, terms
   return task.state === 'blocked' && task.extras?.asked !== undefined && approvalPayload(task) === terms.payload;
 }
 
+/**
+ * Removes an open vote. If it has outlasted the erasure of its task, the snapshot after that erasure may still have its
+ * payload. So this counts as a further erasure.
+ */
+export function closeVote(context: ApplyContext, vote: LoggedVote): void {
+  const { votes, history, index } = context;
+  const { asker } = vote;
+  votes.delete(vote);
+  if (asker.is !== 'client' && history.erasures.has(asker.task) && !isAwaited(context, vote)) history.erasedIndex = index;
+}
+
 /** Whether the members can vote on it now. Otherwise it needs a proposal of this epoch first. */
 export const isProposed = ({ epochs }: Pick<ApplyContext, 'epochs'>, { proposal }: LoggedVote): boolean =>
   proposal?.epoch === epochs.current;

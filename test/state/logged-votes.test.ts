@@ -106,6 +106,17 @@ describe('state: the vote that approves a task', () => {
     return log;
   }
 
+  it('counts as a further erasure if it ends after that of its task, so that no snapshot keeps its payload', () => {
+    const log = waiting();
+    log.must({ op: 'CancelTask', task: taskId('t') });
+    log.must({ op: 'EraseTasks', ids: [{ task: taskId('t') }] });
+    const erasure = log.index;
+
+    log.certify(1, undefined);
+
+    expect([log.openIds, log.state.history.erasedIndex]).to.deep.equal([[], erasure + 1]);
+  });
+
   it('is one for all requests, and lets the task start by its certificate', () => {
     const log = waiting();
     const late = log.approving('t', 3);

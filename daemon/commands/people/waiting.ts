@@ -50,6 +50,10 @@ async function openVotes({ http, printer, settings: { consistency } }: Session):
   }
 }
 
+/** Once its vote is open, an approval waits for ballots, and `quorate approve` would not help. */
+const isLeftToVote = ({ gate, task }: z.infer<typeof itemSchema>, votes: readonly Vote[]): boolean =>
+  gate === 'approval' && votes.some(({ kind, subject }) => kind === 'task-approve' && subject === `task:${task}`);
+
 /** `waiting`. */
 export function addWaitingCommand(program: Command, context: Context): void {
   program
@@ -62,12 +66,9 @@ export function addWaitingCommand(program: Command, context: Context): void {
       const answer = await http.request('GET', '/v1/waiting', { query: { consistency: settings.consistency } });
       const { items, isCut } = waitingSchema.parse(answer);
       const votes = await openVotes(session);
+      const texts = [...items.filter((item) => !isLeftToVote(item, votes)).map(itemText), ...votes.map((vote) => voteText(vote, session))];
       if (printer.format === 'ndjson') for (const item of [...(itemsIn(answer) ?? []), ...votes]) printer.line(JSON.stringify(item));
-      else
-        printer.value(
-          { ...z.looseObject({}).parse(answer), votes },
-          () => [...items.map(itemText), ...votes.map((vote) => voteText(vote, session))].join('\n') || 'nothing waits for a person',
-        );
+      else printer.value({ ...z.looseObject({}).parse(answer), votes }, () => texts.join('\n') || 'nothing waits for a person');
       if (isCut && printer.format !== 'json') printer.note('There may be more. Next: quorate task list --state blocked');
     });
 }

@@ -3,8 +3,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createClient } from '../../../src/client/index.ts';
-import { json, post, posting, served, until } from '../../support/polling.ts';
+import { createClient, createWorker } from '../../../src/client/index.ts';
+import { filesWith } from '../../support/processes/daemon-logs.ts';
+import { json, post, posting, served, until, untilSlowly } from '../../support/polling.ts';
 import { executable, inProcess, servedCommand } from '../../support/processes/executable.ts';
 import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';
 
@@ -84,6 +85,7 @@ describe('end to end: one vote for one question', function () {
     await quorate('task', 'submit', 'deploy', '--id', 'd2', '--approval', 'vote');
     const approving = inProcess('approve', 'd2', '--endpoints', at(1));
     await openVoteOn('task:d2');
+    expect((await quorate('waiting')).match(/^(task|vote on task:) ?d2/gm)).to.deep.equal(['vote on task:d2']);
 
     await quorate('task', 'cancel', 'd2');
 
@@ -180,6 +182,28 @@ describe('end to end: one vote for one question', function () {
 
     const { items } = await served(`${at(1)}/v1/tasks/h1/steps?fence=${fence}&from=0&wait=10s`);
     expect(items).to.have.nested.property('[0].value.outcome', 'approve');
+  });
+
+  it('leaves its payload nowhere once its task is erased', async () => {
+    const payload = '<the salary of an employee>';
+    const nodesWithIt = async () => (await filesWith(cluster.directory, payload)).filter((path) => path.startsWith('node-'));
+    await using client = createClient({ endpoints: cluster.endpoints });
+    const worker = createWorker({ client, agent: { id: 'payroll', capabilities: [] } });
+    await worker.onTask('raise', (_, ctx) => ctx.vote('raise?', { subject: 'e1', payload })).start();
+    await client.tasks.submit({ id: 'e1', type: 'raise' });
+    const id = await openVoteOn('e1');
+    await restart(1);
+    await until('the payload', async () => (await json(`${at(1)}/v1/votes/${id}`))?.['payload'] === payload || undefined);
+    expect(await nodesWithIt()).not.to.deep.equal([]);
+    await worker.drain();
+
+    await client.tasks.cancel('e1');
+    await quorate('history', 'erase', 'e1');
+
+    await untilSlowly('the payload to leave all files', async () => (await nodesWithIt()).length === 0 || undefined);
+    const shown = [await quorate('vote', 'get', id), await quorate('vote', 'list'), await quorate('log'), await quorate('audit', 'export')];
+    expect(shown[0]).to.contain('expired');
+    expect(shown.join()).not.to.contain(payload);
   });
 
   // Last, because it changes the voters.
