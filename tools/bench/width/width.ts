@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -6,6 +7,7 @@ import type { Command } from 'commander';
 import { withOwnCluster } from '../../../daemon/bench/measuring.ts';
 import { someOf, wholeNumber } from '../../../daemon/cli/arguments.ts';
 import type { Context } from '../../../daemon/cli/context.ts';
+import { interrupted } from '../../../daemon/cli/errors.ts';
 import { median } from '../../../daemon/cli/median.ts';
 import { createClient, createWorker, type QuorateClient } from '../../../src/client/index.ts';
 import { defined } from '../../../src/core/assert.ts';
@@ -147,6 +149,9 @@ export function benchWidth(
     const genesis = await readFile(join(folder, 'genesis.json'), 'utf8');
     const open = new Map<DoorName, Door>();
     for (const door of options.doors) open.set(door, stack.use(await doors[door]({ door, url, genesis, executable, folder })));
+    interrupt.throwIfAborted();
+    // A run may take longer than the process has after a signal, and the cluster must be removed.
+    const stopped = once(interrupt, 'abort').then(() => Promise.reject(interrupted()));
     let runs = 0;
     for (const name of options.features) {
       const feature: Feature = features[name];
@@ -160,8 +165,8 @@ export function benchWidth(
         if (run === undefined) continue;
         const random = new SeededRandom(options.seed);
         const costOf = (items: number): Promise<number> => {
-          interrupt.throwIfAborted();
-          return timed(client, feature, run, { name: `${door}.${name}.${++runs}`, type: `${door}-${name}`, texts: textsOf(items, random) });
+          const job = { name: `${door}.${name}.${++runs}`, type: `${door}-${name}`, texts: textsOf(items, random) };
+          return Promise.race([stopped, timed(client, feature, run, job)]);
         };
         costs.push({ door, ...(await plan(costOf, door === 'command' && feature.hasCommandEach ? feature.size / 10 : feature.size)) });
       }
