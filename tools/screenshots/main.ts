@@ -34,7 +34,7 @@ async function takeChange(tab: Tab, id: string): Promise<void> {
 async function takeSimulator(tab: Tab, endpoint: string): Promise<void> {
   await tab.page.goto(`${endpoint}/ui/sim/#scenario=split-brain&seed=42&at=14.5`);
   await tab.sees('Every invariant held', '14.50 s');
-  await save(tab.page, 'simulator-page.png', 780);
+  await save(tab.page, 'simulator-page.png', 1123);
 }
 
 /** Runs the README's own command, so that the picture shows the run whose story stands above it. */

@@ -22,8 +22,8 @@ const kinds = [
 ] as const;
 
 /**
- * Kinds of news: events, a task's progress, a change of links or leaders, a `commit` of any kind, `all` after a gap in
- * the events, a stream that has `connected`, and an own `action`.
+ * Kinds of news: events, a task's progress, a change of links or leaders, a `commit` of more than keys, `all` after a
+ * gap in the events, a stream that has `connected`, and an own `action`.
  */
 export type Topic = (typeof kinds)[number] | 'progress' | 'links' | 'commit' | 'all' | 'connected' | 'action';
 
@@ -55,6 +55,8 @@ export const nodeMs = (): number => Date.now() + skewMs;
 let lastIndex = 0;
 let lastLinks = '';
 let appliedAtRow: number | undefined;
+/** The indices since that row that have written keys. Their events tell all that they have changed. */
+const keyWrites = new Set<number>();
 let lostMs: number | undefined;
 /** Cluster and release that served this page. */
 let source: string | undefined;
@@ -128,6 +130,7 @@ function take(event: Event): Topic {
   if (event.kind === 'row') return takeRows(event);
   lastIndex = Math.max(lastIndex, event.index);
   if (event.kind === 'member' && event.change === 'leader') noteLeader(event.term, event.name, event.ts);
+  if (event.kind === 'key' && event.index > (appliedAtRow ?? Infinity)) keyWrites.add(event.index);
   if (event.kind !== 'task') return event.kind;
   if (event.progress !== undefined || event.note !== undefined) return 'progress';
   noteStep(event);
@@ -136,7 +139,8 @@ function take(event: Event): Topic {
 
 function takeRows(event: Reach & { readonly index: number; readonly ts: number }): Topic {
   const { rows, state, index, ts } = event;
-  if ((appliedAtRow ?? index) !== index) tell('commit');
+  if ((appliedAtRow ?? index) + keyWrites.size !== index) tell('commit');
+  keyWrites.clear();
   appliedAtRow = index;
   skewMs = ts - Date.now();
   reach.value = event;
