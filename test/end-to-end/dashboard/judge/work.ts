@@ -1,3 +1,5 @@
+import { until } from '../../../support/polling.ts';
+import type { Task } from './answers.ts';
 import type { Draws } from './draws.ts';
 import { nodeNames, type SecureCluster } from './secure-cluster.ts';
 
@@ -85,8 +87,13 @@ export class Work {
   /** A new agent takes the task. Returns the fence. */
   async #claim(task: string): Promise<number | undefined> {
     const { agent, generation } = await this.#register();
-    const { items } = await this.#send<{ items: { fence: number }[] }>('POST', `agents/${agent}/claims`, { generation, task });
-    return items[0]?.fence;
+    // A claim whose answer came too late is refused if it is repeated, so the task says whether it has worked.
+    return await until(`${agent} to hold ${task}`, async () => {
+      const { state, fence } = await this.#send<Task>('GET', `tasks/${task}`);
+      if (state === 'assigned' || state === 'running') return fence;
+      await this.#cluster.ask(this.#node, 'POST', `agents/${agent}/claims`, { generation, task });
+      return undefined;
+    });
   }
 
   async #register(): Promise<{ readonly agent: string; readonly generation: number }> {
