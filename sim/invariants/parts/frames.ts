@@ -71,7 +71,8 @@ function sortOf(value: unknown): number {
 function check(sent: Frame | PartitionFrame, bytes: Uint8Array, decode: (bytes: Uint8Array) => object | string): void {
   const buffer = Buffer.from(bytes);
   const read = decode(buffer);
-  buffer.fill(0);
+  // Forwarded commands are views of their frame, and the leader copies those that it takes.
+  if (sent.kind !== 'forward') buffer.fill(0);
   const flaw = typeof read === 'string' ? ` is refused: ${read}` : differenceOf(read, sent);
   hold(flaw === undefined, 'frames-are-read-as-sent', () => `the frame ${sent.kind}${flaw}`);
 }
