@@ -78,5 +78,5 @@ export const pause = (timers: Pick<Timers, 'after'>, ms: number, ...signals: rea
 export const afterSending = (timers: Pick<Timers, 'defer'>): Promise<void> =>
   new Promise((resolve) => timers.defer(() => timers.defer(resolve)));
 
-/** The pause of a poll. It begins short and grows by half, so it adds at most about half to the time that has passed. */
+/** The pause of a poll. It begins short and grows by half, so it adds at most about half to the time so far. */
 export const pauseAfterLooks = (looks: number, maxMs: number): number => Math.min(maxMs, 5 * 1.5 ** looks);

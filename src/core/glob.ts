@@ -1,4 +1,4 @@
-/** A test of whether `*` in the pattern can stand for the rest of a name. Takes linear time, unlike a regular expression. */
+/** Tests whether `*` in the pattern can stand for the rest of a name. Takes linear time, unlike a `RegExp`. */
 export function globTest(pattern: string): (name: string) => boolean {
   const [head = '', ...parts] = pattern.split('*');
   const tail = parts.pop();

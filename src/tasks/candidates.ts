@@ -11,8 +11,8 @@ import type { DemandEntry, RoundFacts } from './workers.ts';
 // Chooses the groups of pending tasks that one round of the scheduler examines.
 
 /**
- * Limit of what one round looks up to find the agents for tasks, some 10 ms. Thousands of agents may wait for work while
- * thousands of tasks have requirements that none of them satisfies. The next round goes on with the other groups.
+ * Limit of what one round looks up to find the agents for tasks, some 10 ms. Thousands of agents may wait for work
+ * while thousands of tasks have requirements that none of them satisfies. The next round goes on with the other groups.
  */
 const maxLookups = 2 ** 17;
 /** With more groups for each agent that asks, it is cheaper to look up the groups of each agent. */
@@ -23,7 +23,7 @@ const noticeMs = 1000;
 type Facts = Pick<RoundFacts, 'work' | 'demand' | 'ts'>;
 type Groups = ReadonlySet<PendingGroup>;
 
-/** The groups of which an asking agent may start a task, as many as one round has time for. Parks those that must wait. */
+/** The groups of which an asking agent may start a task, as many as one round has time for. May park others. */
 export function candidateGroups(pending: PendingView, facts: Facts): readonly PendingGroup[] {
   const open = pending.open();
   open.reopenForAgents(facts.work.registry.registrations);

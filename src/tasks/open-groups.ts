@@ -33,7 +33,7 @@ const facets = ['queue', 'type', 'needs'] as const;
 /** The open groups by each of the fields by which an agent may refuse them. */
 export type GroupIndex = Readonly<Record<(typeof facets)[number], SteadyMap<string, Set<PendingGroup>>>>;
 
-/** What keeps a group from starting a task: a gate of its queue, a gate of its batch, or the lack of an able agent. */
+/** The reason why a group can't start a task: a gate of its queue or batch, or the lack of an able agent. */
 export type Obstacle = 'queue' | 'batch' | 'agents';
 
 /** The groups that are parked behind one queue, one batch, or the lack of agents. */

@@ -67,7 +67,7 @@ export class PendingTasks {
     return this.#questions;
   }
 
-  /** The open groups of which tasks were assigned lately, the latest first. Agents are likely to take their next ones. */
+  /** The open groups of which tasks were assigned lately, the latest first. Agents likely take their next ones. */
   served(): readonly PendingGroup[] {
     const groups = [...this.#served.keys()].toReversed().flatMap((signature) => this.#groups.get(signature) ?? []);
     return groups.filter((group) => this.#open.has(group));

@@ -35,7 +35,7 @@ require('node:readline').createInterface({ input: process.stdin }).on('line', as
   console.log('done');
 });`;
 
-/** Measures the processor time of a worker and its commands for good and failed tasks, and of a bare program, in turn. */
+/** Measures in turn the processor time of a bare program, and of a worker with good and with failed tasks. */
 export function benchExec({ tasks, rounds, processes }: ExecFlags, { executable }: Context): Promise<readonly Ratio[]> {
   return withOwnCluster(executable, 1, async (endpoints) => {
     await using client = createClient({ endpoints, timeoutMs: 60_000 });

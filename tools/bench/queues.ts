@@ -35,9 +35,10 @@ const filledAtOnce = 100;
 /** Measures tasks, one at a time, at a node with each kind of backlog, and in alternation at a node without one. */
 export async function benchQueues({ count, tasks, rounds }: QueuesFlags, { executable }: Context): Promise<readonly Ratio[]> {
   const ratios: Ratio[] = [];
-  await withServedNode(executable, async (empty) => {
-    for (const [kind, add] of Object.entries(backlogs))
-      await withServedNode(executable, async (full) => {
+  // Both nodes are new for each kind, because a node gets faster for a long time.
+  for (const [kind, add] of Object.entries(backlogs))
+    await withServedNode(executable, (empty) =>
+      withServedNode(executable, async (full) => {
         for (let from = 0; from < count; from += filledAtOnce)
           await Promise.all(Array.from({ length: Math.min(filledAtOnce, count - from) }, (_, at) => add(full.client, `q${from + at}`)));
         const pairs: { readonly own: Cost; readonly beside: Cost }[] = [];
@@ -51,8 +52,8 @@ export async function benchQueues({ count, tasks, rounds }: QueuesFlags, { execu
           target: 1.3,
         });
         ratios.push(ratioOf("a lone task's latency", 'latencyMs'), ratioOf("the node's processor time for it", 'processorMs'));
-      });
-  });
+      }),
+    );
   return ratios;
 }
 

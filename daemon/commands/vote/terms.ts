@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { durationFrom, list, wholeNumber } from '../../cli/arguments.ts';
 
-// What `vote` and `step vote` share. A step must not load the client library for it.
+// The flags that `vote` and `step vote` share. A step must not load the client library for them.
 
 /** Adds the flags that say what a vote asks. */
 export const withVoteTerms = (command: Command, usualTime: string): Command =>

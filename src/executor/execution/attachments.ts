@@ -34,7 +34,7 @@ export async function withAttachments<T>(attacher: Attacher, run: (folder: strin
   return ran.value;
 }
 
-/** Attaches the folder's files and removes it. If a file is refused, it keeps the folder and returns the attempt's error. */
+/** Attaches the folder's files and removes it. After a refusal, keeps the folder and returns the error. */
 async function attachOrKeep(folder: string, attacher: Attacher): Promise<Error | undefined> {
   const { signal } = attacher.context;
   const refusals = signal.aborted ? [] : await attachAll(folder, attacher);

@@ -32,8 +32,8 @@ export const watchdogMark = leastMark - 1;
 export const marking = (mark: number): string => (process.platform === 'linux' ? `ulimit -S -m ${mark} 2>/dev/null` : ':');
 
 /**
- * A command line that runs a script or a program with the mark, in the same process. It first waits for a line on stdin, so that it
- * never runs if the worker dies before the watchdog knows of it.
+ * A command line that runs a script or a program with the mark, in the same process. It first waits for a line on
+ * stdin, so that it never runs if the worker dies before the watchdog knows of it.
  */
 export function withMark(mark: number, command: string | readonly string[]): readonly string[] {
   const gate = `${marking(mark)}; read -r quorate_go || exit; unset quorate_go;`;

@@ -115,7 +115,7 @@ export function listByPs(): ListedProcess[] {
 /** Commands that end together share one reading, because it blocks the worker. */
 let nextReading: { readonly readers: (Since | undefined)[]; readonly list: Promise<readonly ListedProcess[] | undefined> } | undefined;
 
-/** The processes of this machine; undefined if they can't be read. With `since`, those that are older may be left out. */
+/** The processes of this machine; undefined if they can't be read. With `since`, older ones may be left out. */
 export function listProcesses(since?: Since): Promise<readonly ListedProcess[] | undefined> {
   nextReading ??= {
     readers: [],

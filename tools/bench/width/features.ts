@@ -171,7 +171,7 @@ export interface Door extends AsyncDisposable {
   readonly runs: { readonly [Name in FeatureName]?: (job: Job) => Promise<unknown> };
 }
 
-/** What a door needs to reach the cluster. */
+/** The facts by which a door reaches the cluster. */
 export interface DoorSetting {
   /** The door's own name, with which the types of its tasks begin. */
   readonly door: string;
