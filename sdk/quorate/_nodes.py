@@ -18,7 +18,6 @@ from urllib.parse import SplitResult
 
 from ._encoding import _json_body
 from ._errors import QuorateError
-from ._exchange import _exchange, _request_bytes, _Response
 from ._records import Record
 from ._settings import _choose_cluster, _learns_voters, _setting, _tls_of, _url_of
 from ._timing import _ANSWER, _now
@@ -72,6 +71,7 @@ class _Nodes:
         self._urls = list(dict.fromkeys(_url_of(text.strip()) for text in texts))
         token = token or os.environ.get("QUORATE_TOKEN") or _setting("QUORATE_TOKEN_FILE", cluster.get("tokenFile"))
         token = (token or "").strip()
+        # `http.client` would quote it in its error.
         if not re.fullmatch("[ -~]*", token):
             raise ValueError("the token must be one line of printable ASCII; check where it was copied from")
         self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
@@ -108,8 +108,7 @@ class _Nodes:
         """Asks one node. After a temporary error, the next request goes to another."""
         data = body if body is None or isinstance(body, bytes) else _json_body(body)
         url, headers = self._node(), {**self._headers, **({"Idempotency-Key": key} if key else {})}
-        request = _request_bytes(url, method, path, headers, data)
-        answer = self._ask_at(url, method, partial(self._send, url, method, request), timeout)
+        answer = self._ask_at(url, method, partial(self._send, url, method, path, data, headers), timeout)
         self._failed = set() if url in self._given else set(self._given)
         if self._voters:
             self._voters.refresh(url)
@@ -155,8 +154,7 @@ class _Nodes:
             connection.close()
             raise QuorateError("unavailable", f"no answer from {url.geturl()}: {error}") from error
         connection.close()
-        refusal = _Response(response.status, {name.lower(): value for name, value in response.getheaders()}, text)
-        _answer_of(refusal, "unavailable")
+        _answer_of(response, text, "unavailable")
         raise QuorateError("unavailable", f"{url.geturl()} answers with no stream", response.status)
 
     def _ask_at(self, url: SplitResult, method: str, send: Callable[..., _Answer], timeout: float) -> _Answer:
@@ -211,7 +209,16 @@ class _Nodes:
         if connection.sock is None:
             raise http.client.HTTPException("it has closed the connection after its proof")
 
-    def _send(self, url: SplitResult, method: str, request: bytes, timeout: float, is_new: bool) -> Record:
+    def _send(
+        self,
+        url: SplitResult,
+        method: str,
+        path: str,
+        data: bytes | None,
+        headers: dict[str, str],
+        timeout: float,
+        is_new: bool,
+    ) -> Record:
         with self._lock:
             connection = self._idle.pop() if self._idle and self._at == url else None
         # The new one takes its place, or each DELETE would leave one more idle connection.
@@ -225,7 +232,9 @@ class _Nodes:
                 self._connect(url, connection, needs_proof=url not in self._given)
             code = "unavailable" if method == "GET" else "outcome_unknown"
             connection.sock.settimeout(timeout)
-            response = _exchange(connection.sock, request)
+            connection.request(method, url.path.rstrip("/") + path, data, headers)
+            response = connection.getresponse()
+            text = response.read()
         except (OSError, http.client.HTTPException) as error:
             if connection is not None:
                 connection.close()
@@ -236,12 +245,11 @@ class _Nodes:
                 self._idle.append(connection)
             else:
                 connection.close()
-        return _answer_of(response, code)
+        return _answer_of(response, text, code)
 
 
-def _answer_of(response: _Response, unknown: str) -> Record:
-    text = response.body
-    if response.status == 200 and response.headers.get("content-disposition", "").startswith("attachment"):
+def _answer_of(response: http.client.HTTPResponse, text: bytes, unknown: str) -> Record:
+    if response.status == 200 and response.getheader("Content-Disposition", "").startswith("attachment"):
         return Record(content=text)
     try:
         answer = json.loads(text)
@@ -251,6 +259,6 @@ def _answer_of(response: _Response, unknown: str) -> Record:
         raise QuorateError(unknown, f"the answer is not a node's: {response.status} {text[:80]!r}", response.status)
     if response.status < 300:
         return Record(answer)
-    after = response.headers.get("retry-after", "")
+    after = response.getheader("Retry-After", "")
     data = {**answer, "retryAfter": int(after)} if after.isdecimal() else answer
     raise QuorateError(answer["code"], answer.get("detail", ""), response.status, data)

@@ -188,7 +188,8 @@ def test_a_proxy_that_has_no_node_neither_ends_a_worker_nor_rejects_a_result():
 
     def answer_once(method, path, *rest):
         if answer := answers.pop(path[path.rindex("/") :], None):
-            return quorate._answer_of(quorate._Response(answer[0], {}, answer[1]), "outcome_unknown")
+            response = types.SimpleNamespace(status=answer[0], getheader=lambda name, default: default)
+            return quorate._answer_of(response, answer[1], "outcome_unknown")
         return ask(method, path, *rest)
 
     worker._nodes.ask = answer_once

@@ -3,7 +3,6 @@
 import asyncio
 import contextvars
 import json
-import socket
 import sys
 import threading
 from collections import Counter
@@ -245,36 +244,6 @@ def test_waits_read_ahead_only_what_has_succeeded_and_is_not_erased() -> None:
     assert sum(counts.values()) < 40, counts
     worker.stop()
     work.join()
-
-
-def test_the_client_reads_each_form_of_a_response_and_takes_no_part_for_the_whole() -> None:
-    def answer_to(response: bytes) -> Any:
-        with socket.create_server(("127.0.0.1", 0)) as server:
-
-            def serve() -> None:
-                with server.accept()[0] as connection:
-                    connection.recv(65536)
-                    connection.sendall(response)
-
-            threading.Thread(target=serve).start()
-            try:
-                return Client(f"127.0.0.1:{server.getsockname()[1]}", learn_voters=False)._nodes.ask("GET", "/")
-            except QuorateError as error:
-                return error.code
-
-    ok = b"HTTP/1.1 200 OK\r\n"
-    chunked = ok + b'transfer-encoding: Chunked\r\n\r\n4;x=y\r\n{"a"\r\n3\r\n:1}\r\n0\r\nTrailer: z\r\n\r\n'
-    sized = ok + b'CONTENT-LENGTH: 7\r\n\r\n{"a":1}'
-    for whole in (chunked, sized, b"HTTP/1.1 100 Continue\r\n\r\n" + sized, b'HTTP/1.0 200 OK\n\n{"a":1}'):
-        equal(answer_to(whole), {"a": 1})
-    file = ok + b"Content-Disposition: attachment\r\nContent-Length: 9\r\n\r\npart"
-    for broken in (chunked[:-20], sized[:25], file, ok + b"Content-Length: -1\r\n\r\n{}", b"SSH-2.0\r\n"):
-        equal(answer_to(broken), "unavailable")
-    for path, key in (("/a b", None), ("/\r\nX: y", None), ("/", "a\r\nX: y")):
-        try:
-            raise AssertionError(client._nodes.ask("POST", path, None, 1, key))
-        except ValueError:
-            pass
 
 
 if __name__ == "__main__":

@@ -20,6 +20,9 @@ export interface Occasions<T> {
 
 /** A read that took long is repeated less often, so that a page never keeps a node busy. */
 const [restFactor, usualRestMs, minRestFactor] = [20, 3000, 4];
+/** While news keep coming, each read adds a step to the gap before the next one, up to a limit. */
+const gapStepMs = 250;
+const steadyGapMs = 2000;
 const retryMs = 3000;
 /** Some changes have no event. An answer is read again so long after the log has grown, unless it is read sooner. */
 const afterCommitMs = 10_000;
@@ -35,6 +38,9 @@ export class Reading<T> {
   #isStale = false;
   #isBusy = false;
   #lastTookMs = 0;
+  #lastBeganMs = -Infinity;
+  /** The reads in a row that have followed each other closely. */
+  #streak = 0;
   #endRest = (): void => {};
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -80,6 +86,8 @@ export class Reading<T> {
       this.#readAfter(undefined);
       const rest = new Promise<void>((resolve) => (this.#endRest = resolve));
       const beganMs = performance.now();
+      this.#streak = beganMs - this.#lastBeganMs < 2 * steadyGapMs ? this.#streak + 1 : 0;
+      this.#lastBeganMs = beganMs;
       const { data, error } = (this.read.value = await this.#attempt());
       const waitMs = error !== undefined && isPassing(error) ? retryMs : data === undefined ? undefined : againMs?.(data);
       if (waitMs !== undefined) this.#readAfter(waitMs);
@@ -87,7 +95,8 @@ export class Reading<T> {
       // A single slow read may have met a pause of the node or of the network. Only two in a row show a costly one.
       const costMs = Math.min(tookMs, this.#lastTookMs);
       this.#lastTookMs = error === undefined ? tookMs : 0;
-      const restMs = Math.max(gapMs, minRestFactor * costMs, Math.min(usualRestMs, restFactor * tookMs));
+      const streakMs = Math.min(steadyGapMs, gapStepMs * this.#streak);
+      const restMs = Math.max(gapMs, streakMs, minRestFactor * costMs, Math.min(usualRestMs, restFactor * tookMs));
       setTimeout(this.#endRest, restMs);
       await rest;
     }
