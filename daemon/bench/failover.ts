@@ -1,5 +1,6 @@
 import { anySignal } from '../../src/core/any-signal.ts';
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../src/index.ts';
+import { defaultTtlMs } from '../../src/state/bounds.ts';
 import { CliError, exitCodes, interrupted } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import type { ReportFigure } from './figure.ts';
@@ -10,8 +11,10 @@ export interface FailoverBench extends Pick<ClusterBench, 'executable' | 'interr
   readonly trials: number;
 }
 
-/** The interval of heartbeats of the agents that are lost. */
-const heartbeatMs = 500;
+/** The default interval of heartbeats, which the lost agents have. */
+const heartbeatMs = defaultTtlMs / 2;
+/** A trial listens for events only from so long before its loss, or the streams of all trials would slow the nodes. */
+const listeningMs = 1000;
 /** Tasks that each lost agent holds. */
 const held = 8;
 /** Time between the beginnings of two losses, so that they hardly meet. */
@@ -86,16 +89,18 @@ async function loss(
 ): Promise<Record<'silentMs' | 'requeuedMs' | 'seatedMs', number>> {
   const agent = { capabilities: [], group, concurrency: held };
   await client.tasks.submitAll(Array.from({ length: held }, () => ({ type: group, payload: null })));
-  const { generation } = await client.agents.register({ ...agent, id: group, role: 'primary', ttlMs: 2 * heartbeatMs });
+  const { generation } = await client.agents.register({ ...agent, id: group, role: 'primary' });
   await client.agents.claim(group, generation, { max: held, waitMs: 500, types: [group] });
   await client.agents.heartbeat(group, generation);
   const heardMs = unixMs();
   const backup = createWorker({ client, agent: { ...agent, id: `${group}-backup`, role: 'backup' } });
   const seatedAt = seated(backup);
   await backup.onTask(group, () => Promise.resolve()).start(interrupt);
+  await pause(heardMs + defaultTtlMs - listeningMs - unixMs(), interrupt);
+  const { appliedIndex } = await client.status();
   const signal = anySignal(interrupt, AbortSignal.timeout(patienceMs));
   let requeued = 0;
-  for await (const event of client.events({ from: generation, kinds: ['task'], signal })) {
+  for await (const event of client.events({ from: appliedIndex, kinds: ['task'], signal })) {
     if (event.kind !== 'task' || event.type !== group || event.reason !== 'agent_down' || ++requeued < held) continue;
     const times = { silentMs: event.ts - heardMs, requeuedMs: unixMs() - event.ts, seatedMs: (await seatedAt) - event.ts };
     // A success keeps the losses from adding up to an outage of the queue.

@@ -16,7 +16,8 @@ export interface CompareFlags {
 
 const lineSchema = z.looseObject({
   opsPerSecond: z.number(),
-  p99Ms: z.number(),
+  p99Ms: z.number().optional(),
+  what: z.string().optional(),
   failed: z.number().optional(),
   system: z.string().optional(),
   load: z.string().optional(),
@@ -26,6 +27,10 @@ const lineSchema = z.looseObject({
   callers: z.string().optional(),
   takenPerSecondOfACore: z.number().optional(),
 });
+/** The cost of one operation, as `bench balance` prints it. */
+const costSchema = z
+  .object({ what: z.string(), value: z.number(), unit: z.literal('µs') })
+  .transform(({ what, value }) => ({ what, opsPerSecond: Math.round(1e6 / value) }));
 type Line = z.infer<typeof lineSchema>;
 
 export interface CompareFigures {
@@ -34,7 +39,8 @@ export interface CompareFigures {
   readonly what: string;
   /** Medians of all rounds, before and now. */
   readonly opsPerSecond: readonly [number, number];
-  readonly p99Ms: readonly [number, number];
+  /** Absent for the cost of an operation. */
+  readonly p99Ms: readonly [number, number] | undefined;
   /** Throughput now, divided by that of the commit in the same round: the median. */
   readonly ratio: number;
   readonly ratios: readonly number[];
@@ -92,7 +98,7 @@ export async function linesOf(program: string, bench: string, interrupt: AbortSi
   return stdout
     .trim()
     .split('\n')
-    .flatMap((line) => lineSchema.safeParse(JSON.parse(line)).data ?? [])
+    .flatMap((line): Line | readonly Line[] => lineSchema.or(costSchema).safeParse(JSON.parse(line)).data ?? [])
     .map(withLoadRate);
 }
 
@@ -112,10 +118,11 @@ export function compared(rounds: readonly (readonly [before: readonly Line[], no
     return pairs.length === 0 ? [] : figuresOf(what, pairs);
   });
   if (figures.length > 0) return figures;
-  throw usageError('the benchmark prints no rate that both commits have', 'compare `kv`, `tasks`, `vote` or `gossip`');
+  throw usageError('the benchmark prints no rate that both commits have', 'compare `kv`, `tasks`, `vote`, `gossip` or `balance`');
 }
 
-function nameOf({ system, load, nodes, outstanding, workers, callers, takenPerSecondOfACore }: Line): string {
+function nameOf({ what, system, load, nodes, outstanding, workers, callers, takenPerSecondOfACore }: Line): string {
+  if (what !== undefined) return what;
   if (takenPerSecondOfACore !== undefined) return `${nodes} nodes, updates that a core takes in`;
   const calls = workers === undefined ? `${outstanding ?? '?'} in flight` : `${workers} workers`;
   // Older commits measure only writes, and don't name them.
@@ -127,9 +134,10 @@ function nameOf({ system, load, nodes, outstanding, workers, callers, takenPerSe
 
 function figuresOf(what: string, pairs: readonly (readonly [Line, Line])[]): CompareFigures {
   const medians = (field: 'opsPerSecond' | 'p99Ms'): readonly [number, number] => [
-    median(pairs.map(([a]) => a[field])),
-    median(pairs.map(([, b]) => b[field])),
+    median(pairs.map(([a]) => a[field] ?? 0)),
+    median(pairs.map(([, b]) => b[field] ?? 0)),
   ];
   const ratios = pairs.map(([a, b]) => Math.round((100 * b.opsPerSecond) / a.opsPerSecond) / 100);
-  return { bench: 'compare', what, opsPerSecond: medians('opsPerSecond'), p99Ms: medians('p99Ms'), ratio: median(ratios), ratios };
+  const p99Ms = pairs[0]?.[0].p99Ms === undefined ? undefined : medians('p99Ms');
+  return { bench: 'compare', what, opsPerSecond: medians('opsPerSecond'), p99Ms, ratio: median(ratios), ratios };
 }

@@ -270,8 +270,8 @@ function addComparisons(bench: Command, context: Context, isJson: () => boolean)
       const { compareWith } = await import('./compare.ts');
       await compareWith(commit, flags, context, (figures) => {
         const { what, opsPerSecond, p99Ms, ratio, ratios } = figures;
-        const text = `${what}: ${ratio} times as fast (${ratios.join(', ')}), ${opsPerSecond.join(' -> ')}/s, p99 ${p99Ms.join(' -> ')} ms`;
-        print(figures, text);
+        const tail = p99Ms === undefined ? '' : `, p99 ${p99Ms.join(' -> ')} ms`;
+        print(figures, `${what}: ${ratio} times as fast (${ratios.join(', ')}), ${opsPerSecond.join(' -> ')}/s${tail}`);
       });
     });
 }
