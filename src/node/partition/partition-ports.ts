@@ -28,7 +28,6 @@ export interface PartitionView extends Tallies {
   readonly isQuorum: (isHeard: (node: NodeId) => boolean) => boolean;
   readonly leader: NodeId | undefined;
   readonly term: Term;
-  readonly commitIndex: LogIndex;
   readonly lastIndex: () => LogIndex;
   readonly snapshotIndex: () => LogIndex;
   readonly termAt: OwnLog['termAt'];
@@ -170,7 +169,9 @@ export function partitionView(
     leases: () => [...leasesAt(state, names)],
     hold: (task) => {
       const found = state.tasks.get(task);
-      return found && { fence: found.fence, agent: found.agent, hasEnded: isTerminal(found.state) };
+      if (found === undefined) return undefined;
+      const changedIndex = found.history.at(-1)?.index ?? found.createdIndex;
+      return { fence: found.fence, agent: found.agent, hasEnded: isTerminal(found.state), changedIndex };
     },
     appliedIndex,
   };

@@ -8,6 +8,7 @@ import { decodeEntry } from '../../wire/commands.ts';
 
 /** Counters of a node, compared before and after a split. */
 export interface Tallies {
+  readonly commitIndex: LogIndex;
   readonly snapshots: number;
   /** Results that arrived too late, under a fence that was no longer the task's. */
   readonly lateResults: number;
@@ -62,14 +63,14 @@ export class SplitNotes {
    * task's current assignment.
    */
   part(now: Tallies, isLeader: boolean, hold: (task: TaskId) => Hold | undefined): Omit<HealPart, 'gossip'> {
-    const { snapshots, lateResults, votes } = this.#before;
+    const { commitIndex, snapshots, lateResults, votes } = this.#before;
     const caughtUpEntries = isLeader ? this.#lags.values().reduce((sum, { entries }) => sum + entries, 0) : 0;
     const raft = { caughtUpEntries, truncated: this.#truncated, snapshots: now.snapshots - snapshots };
     const discarded = this.#unlisted === 0 ? [] : [`${this.#unlisted} more commands that were not committed`];
     if (!isLeader) return { ...emptyPart, raft, discarded };
     return {
       raft,
-      tasks: { ...this.returned.compared(hold), requeued: this.#requeued, orphanResults: now.lateResults - lateResults },
+      tasks: { ...this.returned.compared(hold, commitIndex), requeued: this.#requeued, orphanResults: now.lateResults - lateResults },
       bft: { resumed: votes.open, decided: now.votes.decided - votes.decided, expired: now.votes.noConsensus - votes.noConsensus },
       discarded,
     };
@@ -101,6 +102,8 @@ export interface Hold {
   /** Undefined if no agent holds it. */
   readonly agent: string | undefined;
   readonly hasEnded: boolean;
+  /** The index of its last change of state. */
+  readonly changedIndex: LogIndex;
 }
 
 /**
@@ -130,15 +133,18 @@ export class ReturnedLeases {
     return count;
   }
 
-  /** Tasks that ended under the reported fence count neither as kept nor as fenced. */
-  compared(hold: (task: TaskId) => Hold | undefined): Pick<HealPart['tasks'], 'kept' | 'fenced'> {
+  /**
+   * Tasks that ended under the reported fence count neither as kept nor as fenced. Nor do leases that had ended when the
+   * split began, at `beganIndex`. A restarted node reports such leases while it applies its old entries again.
+   */
+  compared(hold: (task: TaskId) => Hold | undefined, beganIndex: LogIndex): Pick<HealPart['tasks'], 'kept' | 'fenced'> {
     let kept = 0;
     const fenced: HealPart['tasks']['fenced'][number][] = [];
     for (const [task, { fence: oldFence }] of this.#reported) {
       const now = hold(task);
       if (now === undefined || (now.fence === oldFence && now.hasEnded)) continue;
       if (now.fence === oldFence && now.agent !== undefined) kept++;
-      else if (fenced.length < maxListed)
+      else if (now.changedIndex > beganIndex && fenced.length < maxListed)
         fenced.push({ task, agent: now.agent ?? '', oldFence, newFence: now.fence === oldFence ? 0 : now.fence });
     }
     return { kept, fenced };

@@ -3,11 +3,11 @@ import { taskId } from '../../../src/core/ids.ts';
 import { type Hold, ReturnedLeases } from '../../../src/node/partition/split-notes.ts';
 
 const holds: Readonly<Record<string, Hold>> = {
-  same: { fence: 1, agent: 'a', hasEnded: false },
-  done: { fence: 1, agent: undefined, hasEnded: true },
-  waits: { fence: 1, agent: undefined, hasEnded: false },
-  other: { fence: 9, agent: 'b', hasEnded: false },
-  redone: { fence: 9, agent: undefined, hasEnded: true },
+  same: { fence: 1, agent: 'a', hasEnded: false, changedIndex: 4 },
+  done: { fence: 1, agent: undefined, hasEnded: true, changedIndex: 4 },
+  waits: { fence: 1, agent: undefined, hasEnded: false, changedIndex: 4 },
+  other: { fence: 9, agent: 'b', hasEnded: false, changedIndex: 4 },
+  redone: { fence: 9, agent: undefined, hasEnded: true, changedIndex: 4 },
 };
 
 describe('node: leases of returning nodes', () => {
@@ -18,7 +18,7 @@ describe('node: leases of returning nodes', () => {
       5,
     );
 
-    expect(returned.compared((task) => holds[task])).to.deep.equal({
+    expect(returned.compared((task) => holds[task], 3)).to.deep.equal({
       kept: 1,
       fenced: [
         { task: 'waits', agent: '', oldFence: 1, newFence: 0 },
@@ -26,6 +26,16 @@ describe('node: leases of returning nodes', () => {
         { task: 'redone', agent: '', oldFence: 1, newFence: 9 },
       ],
     });
+  });
+
+  it('are not fenced by the split if they had ended before it, as those of a node that applies its log again', () => {
+    const returned = new ReturnedLeases();
+    returned.add(
+      ['same', 'waits', 'other', 'redone'].map((name) => ({ task: taskId(name), fence: 1 })),
+      5,
+    );
+
+    expect(returned.compared((task) => holds[task], 4)).to.deep.equal({ kept: 1, fenced: [] });
   });
 
   it('wait until all is applied that was committed when their node came back', () => {
@@ -39,6 +49,6 @@ describe('node: leases of returning nodes', () => {
   it('count once of a node that comes back twice', () => {
     const returned = new ReturnedLeases();
     for (let i = 0; i < 2; i++) returned.add([{ task: taskId('same'), fence: 1 }], 5);
-    expect(returned.compared((task) => holds[task]).kept).to.equal(1);
+    expect(returned.compared((task) => holds[task], 3).kept).to.equal(1);
   });
 });
