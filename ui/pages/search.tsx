@@ -1,5 +1,6 @@
 import type { OpenChange } from '../../src/contract/reviews.ts';
 import { searchFor } from '../../src/core/search.ts';
+import { isTag } from '../../src/state/input-rules.ts';
 import type { Agent, Batch, Key, Page, Queue, Schedule, Status, Vote } from '../data/answers.ts';
 import { findPage } from '../data/paging.ts';
 import { linkTo, linkToTasks, place } from '../data/place.ts';
@@ -26,9 +27,9 @@ interface Finds {
 }
 
 const atNode =
-  <T,>(path: string, findOf: (item: T) => Find) =>
+  <T,>(path: string, findOf: (item: T) => Find, filter = 'search') =>
   async (search: string): Promise<Finds> => {
-    const { items, cursor } = await findPage<T>(path, { search }, maxShown + 1);
+    const { items, cursor } = await findPage<T>(path, { [filter]: search }, maxShown + 1);
     return { items: items.map(findOf), hasMore: cursor !== undefined };
   };
 
@@ -38,11 +39,13 @@ const among = (items: readonly Find[], search: string): Finds => ({
 });
 
 const thing = (page: string, id: string, about: string, name = id): Find => ({ name, href: linkTo(page, id), about });
-const searchOn = (page: string, search: string): string =>
-  page === 'tasks' ? linkToTasks({ search }) : withQuery(linkTo(page), { search });
+const searchOn = (page: string, search: string, filter = 'search'): string =>
+  page === 'tasks' ? linkToTasks({ search }) : withQuery(linkTo(page), { [filter]: search });
 
-/** The kinds of things, each with the page that lists them. */
-const kinds: readonly (readonly [title: string, page: string, find: (search: string) => Promise<Finds>])[] = [
+const agentFind = ({ id, status }: Agent): Find => thing('agents', id, status);
+
+/** The kinds of things, each with the page that lists them, and with that page's filter if it isn't `search`. */
+const kinds: readonly (readonly [title: string, page: string, find: (search: string) => Promise<Finds>, filter?: string])[] = [
   [
     'Tasks',
     'tasks',
@@ -55,7 +58,13 @@ const kinds: readonly (readonly [title: string, page: string, find: (search: str
       };
     },
   ],
-  ['Agents', 'agents', atNode<Agent>('/v1/agents', ({ id, status }) => thing('agents', id, status))],
+  ['Agents', 'agents', atNode('/v1/agents', agentFind)],
+  [
+    'Agents with this capability',
+    'agents',
+    async (search) => (isTag(search) ? await atNode('/v1/agents', agentFind, 'all')(search) : { items: [], hasMore: false }),
+    'all',
+  ],
   ['Votes', 'decisions', atNode<Vote>('/v1/votes', ({ id, subject, state, outcome }) => thing('decisions', id, outcome ?? state, subject))],
   [
     'Locks',
@@ -103,7 +112,9 @@ function unsearched(error: unknown): Finds {
 }
 
 async function searchAll(search: string) {
-  const all = await Promise.all(kinds.map(async ([title, page, find]) => ({ title, page, ...(await find(search).catch(unsearched)) })));
+  const all = await Promise.all(
+    kinds.map(async ([title, page, find, filter]) => ({ title, page, filter, ...(await find(search).catch(unsearched)) })),
+  );
   const found = all.filter(({ items, hasMore, refusal }) => items.length > 0 || hasMore || refusal !== undefined);
   // The table of tasks says more about them.
   if (found.length === 1 && found[0]?.page === 'tasks' && place.peek().page === 'search') location.replace(searchOn('tasks', search));
@@ -131,11 +142,13 @@ export function SearchPage() {
               <Empty title="Nothing has such a name" />
             </section>
           ) : (
-            found.map(({ title, page, items, hasMore, refusal }) => (
+            found.map(({ title, page, filter, items, hasMore, refusal }) => (
               <Card
                 key={title}
                 title={title}
-                aside={<a href={searchOn(page, search)}>{hasMore || items.length > maxShown ? 'There are more →' : 'On their page →'}</a>}
+                aside={
+                  <a href={searchOn(page, search, filter)}>{hasMore || items.length > maxShown ? 'There are more →' : 'On their page →'}</a>
+                }
               >
                 {refusal !== undefined && <p class="remark">They were not all searched: {refusal}</p>}
                 {items.length > 0 && (

@@ -363,6 +363,7 @@ describe('end to end: the actions and the lists of the dashboard', function () {
 
       await tryList('/agents', 'agents', names);
 
+      await tab.go('/search?search=gpu', /Agents with this capability.*fleet-1000.*fleet-1875/);
       await tab.go('/agents?all=gpu');
       expect(await namesIn('agents', /fleet-\d+/g, 'fleet-1875', 'one')).to.have.length(8);
       await tab.check('registry', 'light', 'phone');
