@@ -36,6 +36,12 @@ const dashAdvice = [
   [/argument missing$/, 'a value that begins with - is joined to its flag by ='],
 ] as const;
 
+/** For `help WORD` without such a command, commander prints the general help and no reason. */
+function unknownTopic({ args }: Command): string | undefined {
+  const topic = args.find((_arg, at) => args[at - 1] === 'help');
+  return topic === undefined ? undefined : `unknown command '${topic}'`;
+}
+
 function reportUsage(
   error: CommanderError,
   program: Command,
@@ -44,9 +50,10 @@ function reportUsage(
 ): ExitCode {
   // The user asked for help or the version.
   if (error.exitCode === 0) return exitCodes.ok;
-  // A group without a command, such as `quorate kv`, prints its help.
-  if (error.code === 'commander.help') return exitCodes.usage;
-  const [why = '', suggestion] = error.message.replace(/^error: /, '').split('\n');
+  const message = error.code === 'commander.help' ? unknownTopic(program) : error.message;
+  // A group without a command, such as `quorate kv`, only prints its help.
+  if (message === undefined) return exitCodes.usage;
+  const [why = '', suggestion] = message.replace(/^error: /, '').split('\n');
   const unknown = what === '' ? /^unknown command '(.*)'$/.exec(why)?.[1] : undefined;
   const alike = suggestion?.replace(/^\((.*)\)$/, '$1').replace(/^Did/, 'did');
   const next =

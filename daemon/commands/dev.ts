@@ -134,7 +134,7 @@ export function addDevCommands(program: Command, context: Context): void {
       const nodes = await (await open(dir)).partition(links);
       printerOf(command, context).value(
         { nodes, links },
-        () => `${links} of ${nodes.length} nodes; \`quorate dev heal\` restores the links`,
+        () => `the partition ${links} is in place; \`quorate dev heal\` restores the links`,
       );
     });
 

@@ -85,8 +85,14 @@ async function print(printer: Printer, asked: readonly Asked[], lines: number, s
   ]);
   printer.line(`${summary}\n\n`);
   printer.rows(undefined, rows, ['INDEX', ...asked.map(({ name }) => visible(name)), '', 'COMMAND'], (row) => row, '\n');
-  const verdict = differsFrom === undefined ? 'No two logs differ.' : `The logs differ from index ${differsFrom} on (≠).`;
-  return printer.line(`\n${verdict} A cell has the entry's term, in parentheses while it is uncommitted.`);
+  return printer.line(`\n${verdictOf(differsFrom, asked)} A cell has the entry's term, in parentheses while it is uncommitted.`);
+}
+
+function verdictOf(differsFrom: number | undefined, asked: readonly Asked[]): string {
+  if (differsFrom !== undefined) return `The logs differ from index ${differsFrom} on (≠).`;
+  const known = asked.filter(({ log }) => log !== undefined).length;
+  if (known === asked.length) return 'No two logs differ.';
+  return known < 2 ? 'Too few nodes answer to compare their logs.' : `The ${known} logs that are known don't differ.`;
 }
 
 function rowOf(index: number, shared: readonly SharedEntry[], asked: readonly Asked[], { colors }: Printer): readonly string[] {

@@ -65,6 +65,7 @@ describe('end to end: the Raft logs in the command and on the Cluster page', fun
     const text = await compared(cluster.endpoints[0] ?? '', /node-3 does not answer/);
 
     expect(text).to.match(/^\d+ +\d+ +\? +\? +\w+/m);
+    expect(text).to.include('Too few nodes answer to compare their logs.');
   });
 });
 
