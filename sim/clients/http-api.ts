@@ -5,6 +5,7 @@ import { isChunks, type RouteAnswer, type Route } from '../../src/api/route.ts';
 import { agentRoutes } from '../../src/api/routes/agents.ts';
 import { kvRoutes } from '../../src/api/routes/kv.ts';
 import { lockRoutes } from '../../src/api/routes/locks.ts';
+import { taskReportRoutes } from '../../src/api/routes/task-reports.ts';
 import { taskRoutes } from '../../src/api/routes/tasks.ts';
 import { type Failure, failure, QuorateError } from '../../src/core/errors.ts';
 import { parseJson } from '../../src/core/parse-json.ts';
@@ -44,12 +45,17 @@ export class HttpApi {
 
   constructor(node: NodeService, moreRoutes: readonly Route[] = [], wrap = (routes: readonly Route[]) => routes) {
     this.#node = node;
-    this.#places = wrap([...kvRoutes(node), ...lockRoutes(node), ...agentRoutes(node), ...taskRoutes(node), ...moreRoutes]).map(
-      (route) => ({
-        route,
-        pattern: new RegExp(`^${route.path.replace(/:(\w+)/g, '(?<$1>[^/]+)').replace('*', '(?<rest>.+)')}$`),
-      }),
-    );
+    this.#places = wrap([
+      ...kvRoutes(node),
+      ...lockRoutes(node),
+      ...agentRoutes(node),
+      ...taskRoutes(node),
+      ...taskReportRoutes(node),
+      ...moreRoutes,
+    ]).map((route) => ({
+      route,
+      pattern: new RegExp(`^${route.path.replace(/:(\w+)/g, '(?<$1>[^/]+)').replace('*', '(?<rest>.+)')}$`),
+    }));
   }
 
   /** Ends the requests that wait. */

@@ -1,4 +1,5 @@
 import { firstDifference, type IndexRange, indicesOf, rangesToShow, termIn, termsAt } from '../../../src/contract/log-comparison.ts';
+import { type Status, statusSchema } from '../../cli/answers/status.ts';
 import { ApiError, type Http, pause } from '../../cli/http.ts';
 import { noteIfOutside } from '../../cli/member-names.ts';
 import { type Printer, visible } from '../../cli/output.ts';
@@ -32,13 +33,8 @@ export async function compareLogs(session: Session, lines: number, follows: bool
   const { printer, context } = session;
   const { status, http } = await askedNode(session);
   await noteIfOutside(status.members, printer);
-  const members = status.members
-    .map((member) => ({
-      name: member.name,
-      http: member.nodeId === status.nodeId ? http : wayTo(member, session).at(member.http),
-    }))
-    .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
-  for (let printed: string | undefined; ; await pause(followMs, context.interrupt)) {
+  let members = membersIn(status, http, session);
+  for (let printed: string | undefined; ;) {
     const asked = await Promise.all(members.map(ask));
     const failures = asked.flatMap((member) => (member.log === undefined ? member.error : []));
     // A token without the scope is refused by all. That says more than the silence of a node that is down.
@@ -48,8 +44,20 @@ export async function compareLogs(session: Session, lines: number, follows: bool
     if (summary !== printed) await print(printer, asked, lines, printed === undefined ? summary : `\n${summary}`);
     if (!follows) return;
     printed = summary;
+    await pause(followMs, context.interrupt);
+    // Members may have come, gone or moved.
+    const newer = await http.request('GET', '/v1/status').catch((error: unknown) => {
+      if (!(error instanceof ApiError)) throw error;
+    });
+    if (newer !== undefined) members = membersIn(statusSchema.parse(newer), http, session);
   }
 }
+
+/** `own` leads to the node whose status this is. */
+const membersIn = ({ members, nodeId }: Status, own: Http, session: Session): readonly Member[] =>
+  members
+    .map((member) => ({ name: member.name, http: member.nodeId === nodeId ? own : wayTo(member, session).at(member.http) }))
+    .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
 
 async function ask(member: Member): Promise<Asked> {
   try {
