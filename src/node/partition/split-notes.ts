@@ -134,8 +134,8 @@ export class ReturnedLeases {
   }
 
   /**
-   * Tasks that ended under the reported fence count neither as kept nor as fenced. Nor do leases that had ended when the
-   * split began, at `beganIndex`. A restarted node reports such leases while it applies its old entries again.
+   * Tasks that ended under the reported fence count neither as kept nor as fenced. Nor do leases that had ended when
+   * the split began, at `beganIndex`. A restarted node reports such leases while it applies its old entries again.
    */
   compared(hold: (task: TaskId) => Hold | undefined, beganIndex: LogIndex): Pick<HealPart['tasks'], 'kept' | 'fenced'> {
     let kept = 0;
