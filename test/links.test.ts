@@ -54,7 +54,7 @@ describe('links', () => {
   it('lead from every Markdown file to files and headings that exist', () => {
     const pages = files.filter((file) => file.endsWith('.md'));
 
-    expect(pages).to.include.members(['README.md', 'docs/guide/work.md']);
+    expect(pages).to.include.members(['README.md', 'docs/guide/tasks.md']);
     expect(pages.flatMap((file) => brokenIn(file, linksOf(file, textOf(file))))).to.deep.equal([]);
   });
 

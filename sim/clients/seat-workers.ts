@@ -15,7 +15,7 @@ const ttlMs = 3000;
 
 /**
  * Two workers of the client library that share the seat of a group. They never both believe that they hold it
- * (docs/guide/work.md, "Groups"), although the holder's network fails at times: an answer is slow, and then none
+ * (docs/guide/agents.md, "Groups"), although the holder's network fails at times: an answer is slow, and then none
  * arrives.
  */
 export class SeatWorkers {

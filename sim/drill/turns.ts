@@ -11,7 +11,7 @@ import { drawAgent } from './work-steps.ts';
 const slots = 4;
 
 /**
- * Queues with backlogs take turns by their weights, also after a pause (docs/guide/work.md, "Which task is next"). In
+ * Queues with backlogs take turns by their weights, also after a pause (docs/guide/queues.md, "Which task is next"). In
  * any span in which two are open, their starts / weight differ by at most one start of each queue, the third included.
  */
 export function drillTurns(driver: StateDriver): void {

@@ -24,7 +24,7 @@ interface Race extends TaskOptions {
 
 /**
  * A race with `agree` succeeds exactly when so many different agents have given equal answers, or when a person picks
- * an answer after all runners have ended. It asks no more agents than it needs (docs/guide/work.md, "Answers by
+ * an answer after all runners have ended. It asks no more agents than it needs (docs/guide/races.md, "Answers by
  * agreement"). The account here is kept from commands and events.
  */
 export class AnswersAgree implements Invariant {

@@ -65,7 +65,7 @@ export class LeasesHold implements Invariant {
 }
 
 /**
- * An agent that is told that it holds a seat isn't marked down within its time to live from then (docs/guide/work.md,
+ * An agent that is told that it holds a seat isn't marked down within its time to live from then (docs/guide/agents.md,
  * "Groups"). That is shortened by as much as a leader's clock may be fast.
  */
 export class SeatsHold implements Invariant {

@@ -146,7 +146,7 @@ export class TaskNeverLost implements Invariant {
   }
 }
 
-/** No task has or waits for more attempts than it may have since its last step or retry (docs/guide/work.md). */
+/** No task has or waits for more attempts than it may have since its last step or retry (docs/guide/failures.md). */
 export class AttemptsAreLimited implements Invariant {
   readonly name = 'attempts-are-limited';
 

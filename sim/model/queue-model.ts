@@ -79,7 +79,7 @@ const newAttempt = (): QueuedTask['attempt'] => ({ isReceived: false, hasBegun: 
 const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'agent_replaced']);
 
 /**
- * The layer of `TaskModel` for queues, gates, attempts, agents and seats, by the rules of docs/guide/work.md. It is
+ * The layer of `TaskModel` for queues, gates, attempts, agents and seats, by the rules in docs/guide. It is
  * kept from commands and events, and uses no code of the gates. From the state it takes only the version, the settings
  * of queues, and which tasks were removed.
  */

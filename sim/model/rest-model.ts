@@ -18,7 +18,7 @@ const joined = (a = none, b = none): Span => ({
   spreadMs: Math.max(a.spreadMs, b.spreadMs),
 });
 
-/** The rests of agents and accounts (docs/guide/work.md, "Rests"). */
+/** The rests of agents and accounts (docs/guide/failures.md, "Rests"). */
 export class RestModel {
   readonly #ofAgents = new Map<AgentId, Span>();
   readonly #ofAccounts = new Map<string | undefined, Span>();

@@ -11,7 +11,7 @@ const endTsOf = ({ stepState }: ModelledTask): number => stepState.last.ts;
 /**
  * An ended task stays until a person removes it, its time is over, or it is the oldest of too many. Then it goes,
  * unless another task needs it. Dead tasks are too many only by their queue's own limit.
- * Only an idle batch is removed (docs/guide/work.md, "Ended tasks" and "Dead letters").
+ * Only an idle batch is removed (docs/guide/tasks.md, "Ended tasks"; docs/guide/failures.md, "Dead letters").
  */
 export class RemovalsAreDue implements WorkInvariant {
   readonly name = 'removals-are-due';

@@ -10,7 +10,7 @@ import type { ModelledTask } from '../../model/modelled-task.ts';
 import type { TaskModel } from '../../model/task-model.ts';
 import { flawIn, sumsText } from './comparison.ts';
 
-// The invariants of a single task, by docs/guide/work.md.
+// The invariants of a single task, by docs/guide/tasks.md.
 
 /** Each task has the terms of its submission, its place in its family, its outcome and its cost. */
 export const tasksMatch = (taskModel: TaskModel): WorkInvariant => ({

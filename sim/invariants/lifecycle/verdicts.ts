@@ -10,8 +10,8 @@ import { firstFlaw } from '../work/work-invariant.ts';
 import type { ModelledTask } from '../../model/modelled-task.ts';
 import type { TaskModel } from '../../model/task-model.ts';
 
-// Which commands the state must accept, and which it must reject, by docs/guide/work.md and docs/guide/steps.md. The
-// state is asked only for its limits, its queues and the ids that it remembers.
+// Which commands the state must accept, and which it must reject, by docs/guide/tasks.md and docs/guide/steps.md.
+// The state is asked only for its limits, its queues and the ids that it remembers.
 
 /** The reason for a rejection; undefined if there is none. */
 type Obstacle = string | undefined;

@@ -228,7 +228,7 @@ const oneWinnerPerRace: StepRule = {
 
 /**
  * No agent holds a task with `race`. It gets a runner for each capability, and ends with the first of them that
- * succeeds, or with the last that fails (docs/guide/work.md, "Races").
+ * succeeds, or with the last that fails (docs/guide/races.md, "Races").
  */
 const racesEndRightly: StepRule = {
   onEvent({ id, options, runners }, { state, reason }, { tasks }) {

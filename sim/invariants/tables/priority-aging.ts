@@ -10,7 +10,7 @@ interface Start extends Pick<StoredTask, 'queue' | 'signature' | 'priority'> {
 /** A release may move a task to another lane. */
 const placeOf = ({ id, signature }: StoredTask): string => id + signature;
 
-/** Says by the starts so far how urgent a task has become (docs/guide/work.md, "Which task is next"). */
+/** Says by the starts so far how urgent a task has become (docs/guide/queues.md, "Which task is next"). */
 export class PriorityAging {
   readonly #starts: Start[] = [];
   readonly #returnedTs = new Map<string, number>();

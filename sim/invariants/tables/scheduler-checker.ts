@@ -43,7 +43,7 @@ const overdueTasks = ({ tasks, ts }: ClusterState): readonly StoredTask[] =>
   [...tasks].filter(({ state, deadlineTs }) => state === 'pending' && (deadlineTs ?? Infinity) <= ts);
 
 /**
- * Runs the scheduler with drawn claims, and judges each choice by docs/guide/work.md, "Which task is next" and
+ * Runs the scheduler with drawn claims, and judges each choice by docs/guide/queues.md, "Which task is next" and
  * "Strategies". A world's log can't show a wrong choice, because claims and assignments in flight are not in it.
  */
 export class SchedulerChecker {

@@ -26,7 +26,7 @@ export function drawClaims({ registry, tasks }: ClusterState, random: Random): R
 }
 
 /**
- * Says which task may go to which agent, pair by pair, without the scheduler's lanes and pools (docs/guide/work.md,
+ * Says which task may go to which agent, pair by pair, without the scheduler's lanes and pools (docs/guide/queues.md,
  * "Which task is next"). It asks the gates, which have invariants of their own.
  */
 export class SchedulerModel {

@@ -2,7 +2,7 @@ import { isHeld, isTerminal } from '../../../src/tasks/task.ts';
 import { type QueuedTask, type EventOf, isRest } from '../../model/queue-model.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
-// The invariants of a task's attempts, each from the section of docs/guide/work.md that it names.
+// The invariants of a task's attempts, each from the section of docs/guide that it names.
 
 /** A task starts only after its delay and its backoff, and is due from then on, also if it comes back ("Gates"). */
 export function dueOnTime(): WorkInvariant {
@@ -29,7 +29,7 @@ export function dueOnTime(): WorkInvariant {
 
 /**
  * A task is dead exactly if a failure is not retryable, or its last attempt is over. A cancelled one doesn't come back.
- * A wait costs no attempt, nor does what a draining agent releases ("Failing well").
+ * A wait costs no attempt, nor does what a draining agent releases ("Retries").
  */
 export const attemptsEndRightly: WorkInvariant = {
   name: 'attempts-end-rightly',
@@ -60,7 +60,7 @@ export const attemptsEndRightly: WorkInvariant = {
 
 const losses: ReadonlySet<unknown> = new Set(['lease_expired', 'agent_down', 'agent_gone', 'agent_replaced']);
 
-/** No agent holds two tasks that were each lost twice since their last step ("Breakers and outages"). */
+/** No agent holds two tasks that were each lost twice since their last step ("Retries"). */
 export function suspectsRunApart(): WorkInvariant {
   const counts = new WeakMap<QueuedTask, number>();
   const isSuspect = (task: QueuedTask): boolean => (counts.get(task) ?? 0) >= 2;

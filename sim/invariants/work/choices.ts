@@ -28,7 +28,7 @@ const isFree = (state: ClusterState, task: Task, agent: Agent): boolean =>
   closedGates(state, task, agent, state.ts, true).length === 0;
 
 /**
- * Within a queue, priority decides, and then the time since which a task is due (docs/guide/work.md, "Which task is
+ * Within a queue, priority decides, and then the time since which a task is due (docs/guide/queues.md, "Which task is
  * next"). A scheduler without a memory has seen no task overtaken, so none has gained priority.
  */
 export const urgentWorkFirst: WorkInvariant = {
@@ -53,7 +53,7 @@ const figures: Readonly<Record<string, (agent: Agent) => number>> = {
   'least-used': ({ load, concurrency }) => load / concurrency,
 };
 
-/** The strategies that need no memory choose the agent with the lowest figure (docs/guide/work.md, "Strategies"). */
+/** The strategies that need no memory choose the agent with the lowest figure (docs/guide/queues.md, "Strategies"). */
 export const strategiesAreFollowed: WorkInvariant = {
   name: 'strategies-are-followed',
   onCopy(queueModel, state) {

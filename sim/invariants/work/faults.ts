@@ -3,9 +3,9 @@ import { isFailure, isHeld } from '../../../src/tasks/task.ts';
 import { type QueuedTask, isRest } from '../../model/queue-model.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
-// The invariants of faults that are not a task's own, each from the section of docs/guide/work.md that it names.
+// The invariants of faults that are not a task's own, each from the section of docs/guide that it names.
 
-/** A rest costs no attempt, nor does a failure on the first day of an outage. Any other does ("Failing well"). */
+/** A rest costs no attempt, nor does a failure on the first day of an outage. Any other does ("Retries"). */
 export const onlyOwnFaultsCount: WorkInvariant = {
   name: 'only-own-faults-count',
   onEvent(queueModel, event, command) {

@@ -6,7 +6,7 @@ import { isHeld } from '../../../src/tasks/task.ts';
 import { type QueueModel, type ModelledAgent, type QueuedTask, isRest } from '../../model/queue-model.ts';
 import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 
-// The invariants of work that changes hands, each from the section of docs/guide/work.md that it names.
+// The invariants of work that changes hands, each from the section of docs/guide that it names.
 
 const isAble = ({ registration }: Pick<ModelledAgent, 'registration'>, { requires, swarm, queue }: QueuedTask['terms']): boolean =>
   (registration.queues?.includes(queue) ?? true) &&

@@ -6,8 +6,7 @@ import { isHeld, isTerminal, isWaiting } from '../../../src/tasks/task.ts';
 import { type QueueModel, type QueuedTask, isAnswer, isReadmission, submissionsIn, namedBy } from '../../model/queue-model.ts';
 import { firstFlaw, isIdleTick, unless, type WorkInvariant } from './work-invariant.ts';
 
-// The invariants of queues, graphs, seats, schedules and attempts, each from the section of docs/guide/work.md that it
-// names.
+// The invariants of queues, graphs, seats, schedules and attempts, each from the section of docs/guide that it names.
 
 /**
  * A submission leaves at most `maxWaiting` waiting tasks in a queue, and a spawn twice as many. A rejected task exists

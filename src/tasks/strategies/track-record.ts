@@ -15,7 +15,7 @@ const probeFactor = 10;
 const maxTypes = 64;
 
 /**
- * The leader's own observations of one agent, with the two rules that limit the strategies (docs/guide/work.md,
+ * The leader's own observations of one agent, with the two rules that limit the strategies (docs/guide/queues.md,
  * "Strategies"). An agent that fails more than others yields tasks to them. One that a score keeps idle is probed.
  */
 export class TrackRecord {

@@ -47,8 +47,8 @@ describe('end to end: queues, gates and graphs', function () {
     return { claim, end: (how: string, body: object) => post(`${base}/v1/tasks/${task}/${how}`, { fence, ...body }) };
   }
 
-  it('runs the example of docs/guide/work.md', async () => {
-    const page = readFileSync(new URL('../../../../docs/guide/work.md', import.meta.url), 'utf8');
+  it('runs the example of docs/guide/queues.md', async () => {
+    const page = readFileSync(new URL('../../../../docs/guide/queues.md', import.meta.url), 'utf8');
     const [, queueSet = '', rules = '', plan = ''] =
       /quorate (queue set .*)\necho '(.*)' \| quorate route set -\nquorate flow submit plan.yaml\n```\s+```yaml\n([^`]*)/.exec(page) ?? [];
     // The budget's period must not end during the test.
