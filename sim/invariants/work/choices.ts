@@ -53,7 +53,7 @@ const figures: Readonly<Record<string, (agent: Agent) => number>> = {
   'least-used': ({ load, concurrency }) => load / concurrency,
 };
 
-/** The strategies that need no memory choose the agent with the lowest figure (docs/guide/queues.md, "Strategies"). */
+/** The strategies that need no memory choose the agent with the lowest figure (docs/reference/scheduling.md). */
 export const strategiesAreFollowed: WorkInvariant = {
   name: 'strategies-are-followed',
   onCopy(queueModel, state) {

@@ -3,8 +3,8 @@ import { isHeld } from '../../../src/tasks/task.ts';
 import type { QueueModel } from '../../model/queue-model.ts';
 import { firstFlaw, type Start, unless, type WorkInvariant } from './work-invariant.ts';
 
-// No task starts while one of its gates is closed, and no gate is closed without a reason (docs/guide/tasks.md,
-// "Gates").
+// No task starts while one of its gates is closed, and no gate is closed without a reason
+// (docs/reference/scheduling.md, "Gates").
 
 /** The invariant of a gate that belongs to the task or its queue. It needs no agent. */
 interface GateInvariant extends WorkInvariant {

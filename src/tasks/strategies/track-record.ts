@@ -15,8 +15,9 @@ const probeFactor = 10;
 const maxTypes = 64;
 
 /**
- * The leader's own observations of one agent, with the two rules that limit the strategies (docs/guide/queues.md,
- * "Strategies"). An agent that fails more than others yields tasks to them. One that a score keeps idle is probed.
+ * The leader's own observations of one agent, with the two rules that limit the strategies
+ * (docs/reference/scheduling.md, "Limits on strategies"). An agent that fails more than others yields tasks to them.
+ * One that a score keeps idle is probed.
  */
 export class TrackRecord {
   /** Moving average of its attempts, in which a failure counts as 1. */

@@ -47,14 +47,18 @@ describe('end to end: queues, gates and graphs', function () {
     return { claim, end: (how: string, body: object) => post(`${base}/v1/tasks/${task}/${how}`, { fence, ...body }) };
   }
 
-  it('runs the example of docs/guide/queues.md', async () => {
-    const page = readFileSync(new URL('../../../../docs/guide/queues.md', import.meta.url), 'utf8');
-    const [, queueSet = '', rules = '', plan = ''] =
-      /quorate (queue set .*)\necho '(.*)' \| quorate route set -\nquorate flow submit plan.yaml\n```\s+```yaml\n([^`]*)/.exec(page) ?? [];
+  it('runs the examples of docs/guide/queues.md and docs/guide/flows.md', async () => {
+    const queues = readFileSync(new URL('../../../../docs/guide/queues.md', import.meta.url), 'utf8');
+    const flows = readFileSync(new URL('../../../../docs/guide/flows.md', import.meta.url), 'utf8');
+    const [, rules = ''] = /^echo '(.*)' \| quorate route set -$/m.exec(queues) ?? [];
+    const [, flow = ''] = /```yaml\n([^`]*)/.exec(flows) ?? [];
+    // By this label, the rule sends the flow to the queue with the budget.
+    const plan = flow.replaceAll(' }', ', labels: { tenant: acme } }');
     // The budget's period must not end during the test.
     await until('a day that lasts', () => (Date.now() % 86_400_000 < 86_400_000 - 45_000 ? true : undefined));
     // A slow leader waits longer for a silent agent, whose lease must not end first.
-    await quorate(`${queueSet} --lease 5m`);
+    await quorate('queue set research --lease 5m');
+    for (const [queueSet] of queues.matchAll(/(?<=^quorate )queue set .*/gm)) await quorate(queueSet);
     await quorate('route set -', rules);
     expect(await quorate(`flow submit ${file('plan.yaml', plan)}`)).to.equal('submitted 3 tasks: 1 pending, 2 blocked\n');
     expect(await gatesOf('plan-7')).to.equal('gate agent: no agent is up\nnext: quorate agent run --help');
