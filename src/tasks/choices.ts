@@ -12,6 +12,8 @@ export interface Assignment {
 
 interface Window {
   choices: number;
+  /** True once it has a task that needs a free slot. */
+  needsSlots: boolean;
   readonly runs: Map<SharedFields, Assignment[]>;
 }
 
@@ -37,8 +39,9 @@ export class Choices {
     return this.#size;
   }
 
-  add(tasks: Run, { id: agent, generation }: Agent): void {
-    const { runs } = this.#windowOf(agent);
+  /** @param needsSlot true if the state assigns these tasks only to a free slot, and never ahead of need. */
+  add(tasks: Run, { id: agent, generation }: Agent, needsSlot: boolean): void {
+    const { runs } = this.#windowOf(agent, needsSlot);
     const [{ shared }] = tasks;
     const run = runs.get(shared) ?? [];
     if (run.length === 0) {
@@ -55,10 +58,14 @@ export class Choices {
     return all;
   }
 
-  #windowOf(agent: AgentId): Window {
+  #windowOf(agent: AgentId, needsSlot: boolean): Window {
     const open = this.#windows.get(agent);
-    if (open !== undefined && open.choices++ < this.#windowSize) return open;
-    const next: Window = { choices: 1, runs: new Map() };
+    // A task that may come ahead of need must not move up past one that needs a slot, or it could take that slot.
+    if (open !== undefined && (needsSlot || !open.needsSlots) && open.choices++ < this.#windowSize) {
+      open.needsSlots ||= needsSlot;
+      return open;
+    }
+    const next: Window = { choices: 1, needsSlots: needsSlot, runs: new Map() };
     this.#windows.set(agent, next);
     return next;
   }

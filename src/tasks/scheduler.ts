@@ -17,7 +17,7 @@ import type { PendingView } from './pending-tasks.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import type { Queue } from './queues.ts';
 import { RunnerSpread } from './runner-spread.ts';
-import { areSiblings } from './runs.ts';
+import { areSiblings, type Run } from './runs.ts';
 import { type QueueTurns, SchedulerMemory } from './scheduler-memory.ts';
 import { strategies } from './strategies/all.ts';
 import { hasFreeSlot, type Strategy } from './strategies/strategy.ts';
@@ -270,11 +270,14 @@ class Round {
     if (chosen === undefined) {
       lane.passedOver++;
       this.#advance(line, lane);
-    } else this.#slice(line, lane, task, chosen, needsSlot || chosen.byType !== undefined || isBroken(chosen.agent) ? 1 : most);
+      return;
+    }
+    const fillsSlot = needsSlot || isBroken(chosen.agent);
+    this.#chosen.add(this.#slice(line, lane, task, chosen, fillsSlot || chosen.byType !== undefined ? 1 : most), chosen.agent, fillsSlot);
   }
 
-  /** Gives the worker that was chosen for a task those like it that follow, as far as it has room. */
-  #slice(line: Line, lane: Lane, first: StoredTask, worker: FreeAgent, most: number): void {
+  /** Returns a task with those like it that follow, as far as the chosen worker has room for them. */
+  #slice(line: Line, lane: Lane, first: StoredTask, worker: FreeAgent, most: number): Run {
     const run: [StoredTask, ...StoredTask[]] = [first];
     let next = this.#nextIn(lane);
     for (; next !== undefined && run.length < most && worker.free > 0 && areSiblings(first, next); next = this.#nextIn(lane)) {
@@ -283,8 +286,8 @@ class Round {
       this.#countStart(line, next, worker);
       run.push(next);
     }
-    this.#chosen.add(run, worker.agent);
     this.#advance(line, lane, next);
+    return run;
   }
 
   /** Lets the queue's strategy choose among the agents that `accepts`, and counts the start. */

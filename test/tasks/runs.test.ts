@@ -65,6 +65,18 @@ describe('tasks: runs', () => {
     expect(nodesAt(6)).to.deep.equal(['n1', 'n2', 'n2']);
   });
 
+  it('let no task move up past one that needs a free slot, which the state would then refuse', () => {
+    const log = new Log();
+    for (const command of [registration({ concurrency: 2, ahead: 8 }), settings('limited', { maxRunning: 5 })]) log.must(command);
+    log.must(batchOf('plain', 2));
+    log.must(batchOf('limited', 1, () => ({ queue: 'limited' })));
+    const assignments = roundOf(log, { [a1]: 9 });
+
+    log.must({ op: 'AssignTasks', assignments });
+
+    expect(assignments.map(({ task }) => log.task(task).state)).to.deep.equal(['assigned', 'assigned', 'assigned']);
+  });
+
   it('leave two queues their shares of every 32 tasks that an agent gets', () => {
     const log = new Log();
     for (const command of [registration({ ahead: 200 }), settings('heavy', { weight: 3 })]) log.must(command);
