@@ -333,8 +333,10 @@ export class Gossip {
       this.#missed(from, batch.header, now);
       return this.refusals.ignore('ahead');
     }
-    this.#budgets.serve(origin, prices.signedUpdate * count, () => {});
-    return this.#apply(from, batch.header, updates, now);
+    const before = this.#store.concurrentMerges;
+    const verdict = this.#apply(from, batch.header, updates, now);
+    this.#budgets.serve(origin, prices.signedUpdate * count + prices.concurrentUpdate * (this.#store.concurrentMerges - before), () => {});
+    return verdict;
   }
 
   /**

@@ -31,6 +31,7 @@ export class Store {
   readonly #hasRoom: HasRoom;
   #isMember: (node: NodeId) => boolean;
   #conflicts = 0;
+  #concurrentMerges = 0;
   #hasRefused = false;
 
   constructor(isMember: (node: NodeId) => boolean, hasRoom: HasRoom = () => true) {
@@ -55,6 +56,11 @@ export class Store {
   /** True if a key was ever rejected for lack of space. Then a missing key doesn't mean that it was removed. */
   get hasRefused(): boolean {
     return this.#hasRefused;
+  }
+
+  /** The number of merges so far whose key had several values afterwards. They take far longer than others. */
+  get concurrentMerges(): number {
+    return this.#concurrentMerges;
   }
 
   get tombstones(): number {
@@ -108,6 +114,7 @@ export class Store {
     if (siblings.length === 0) return 'known';
     const news = siblings.length === theirs.siblings.length ? theirs : { vector: theirs.vector, siblings };
     const merged = trimFormer(own === undefined ? news : merge(own, news), this.#isMember);
+    if (merged.siblings.length > 1) this.#concurrentMerges++;
     if (merged === own) return 'known';
     this.#replace(key, slot, merged, nowMs);
     return 'changed';

@@ -25,6 +25,10 @@ export const prices = {
   malformedKibibyte: 60,
   /** A record whose vote is unknown: to measure and keep it. */
   earlyRecord: 20,
+  /** The same record if its sender's room for such records is full, in addition. */
+  surplusRecord: 100,
+  /** A request for another leader, which honest members send only for a person or before they stop. */
+  transfer: 2000,
   /** An agent that was heard: to note it and tell the others. */
   agent: 1,
   /** A broadcast: each agent of its swarm, and each KiB that its message takes once it is parsed. */
@@ -33,18 +37,20 @@ export const prices = {
   /** Each task that an agent holds, to find the cancelled ones for its heartbeat. */
   heldTask: 0.03,
   /** A forwarded command that opens a session, also if it has to wait. */
-  opening: 25,
+  opening: 60,
   /** A command that can have no effect, but is written to all disks. */
   idleCommand: 5000,
   signature: 62,
   /** To compare what a member has of all gossip with what is here. Honest ones ask for that some ten times a second. */
   comparison: 500,
   /** To decode a digest or a request of gossip, also if it then gets no answer. */
-  gossipQuestion: 100,
+  gossipQuestion: 300,
   /** A value of gossip: to read and merge it, or to answer with it. */
   update: 3,
   /** A value that its writer has signed: to merge it, to act on it, and to pass it on. */
   signedUpdate: 14,
+  /** The same value if it is concurrent with that of another writer, in addition. */
+  concurrentUpdate: 80,
   /** Each key here, to find those that a peer and this node don't have alike. */
   key: 0.4,
   /** Each node in the version vector of such a value. */

@@ -32,7 +32,8 @@ function isForClient(frame: Frame): boolean {
 function priceOfItems(frame: Frame): number {
   if (frame.kind === 'raft') return prices.item * Math.max(0, frame.messages.length - 1) + priceOfEpochs(frame);
   if (frame.kind === 'heads') return prices.signature * frame.heads.length;
-  return frame.kind === 'ask' ? prices.item * frame.questions.length : 0;
+  if (frame.kind !== 'ask') return 0;
+  return frame.questions.reduce((sum, { question }) => sum + (question.kind === 'transfer' ? prices.transfer : prices.item), 0);
 }
 
 /**

@@ -43,15 +43,17 @@ export class EarlyRecords {
     return this.#votes.has(id);
   }
 
-  add(from: MemberIndex, id: ProposalId, record: VoteWord, nowMs: number): void {
+  /** Returns false if the sender's share is full, so that the record is dropped. */
+  add(from: MemberIndex, id: ProposalId, record: VoteWord, nowMs: number): boolean {
     const bytes = recordBytes + encodeRecord(record).length;
     const held = (this.#bytes[from] ?? 0) + bytes;
-    if (held > maxEarlyBytes / this.#bytes.length) return;
+    if (held > maxEarlyBytes / this.#bytes.length) return false;
     this.#bytes[from] = held;
     const waiting = this.#votes.get(id);
     if (waiting === undefined)
       this.#votes.set(id, { records: [{ from, record, bytes }], sinceMs: nowMs, dueMs: nowMs + askEveryMs, timesAsked: 0 });
     else waiting.records.push({ from, record, bytes });
+    return true;
   }
 
   take(id: ProposalId): Early['records'] {

@@ -42,7 +42,9 @@ export class Intake {
     const { budgets, configuration } = this.#parts;
     // Early records are taken again when another member sends the proposal.
     const sender = configuration.members[from]?.nodeId;
-    if (sender !== undefined) budgets.serve(sender, priceOfRecord(record), () => this.#take(from, record));
+    const isServed = sender !== undefined && budgets.serve(sender, priceOfRecord(record), () => this.#take(from, record));
+    // The frame's sender still pays for the decoding.
+    if (!isServed) budgets.charge(prices.record);
   }
 
   #take(from: MemberIndex, record: FrameRecord): void {
@@ -217,8 +219,8 @@ export class Intake {
     const { certificates, early, links, budgets, clock } = this.#parts;
     const bytes = certificates.bytesOf(id);
     if (bytes === undefined) {
-      budgets.charge(prices.earlyRecord);
-      return early.add(from, id, record, clock.monotonicMs());
+      const isKept = early.add(from, id, record, clock.monotonicMs());
+      return budgets.charge(prices.earlyRecord + (isKept ? 0 : prices.surplusRecord));
     }
     // For a member that is slightly behind, everything it needs is in flight; one that asks again has missed it. A
     // member that decided because of others' statements asks only for a witness.

@@ -445,6 +445,12 @@ describe('gossip: the payer', () => {
     expect(billOf((circle) => offer(circle, dot(n3, 2), seen(n4), 2))).to.deep.equal({ origin, sender: prices.signature + 2 * prices.dot });
   });
 
+  it('is the origin for the merge of a value that is concurrent with another', () => {
+    const { origin } = billOf((circle) => [offer(circle, dot(n2, 1), [], 1), offer(circle, dot(n3, 1), [], 1)]);
+
+    expect(origin).to.equal(2 * prices.signedUpdate + prices.concurrentUpdate);
+  });
+
   it('is the sender alone for a batch that is ahead', () => {
     expect(billOf((circle) => offer(circle, dot(n3, 2), seen(n1), 2))).to.deep.equal({
       origin: 0,
