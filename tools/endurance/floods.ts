@@ -2,7 +2,6 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '../../src/client/index.ts';
-import { median } from '../../daemon/cli/median.ts';
 import { Loops } from '../../daemon/bench/loops.ts';
 import { Writers } from '../../daemon/bench/writers.ts';
 import { readGenesis } from '../../daemon/node/genesis.ts';
@@ -18,17 +17,14 @@ import { askProbe } from './probing.ts';
 // `npm run test:floods -- [SECONDS] [FLOOD…]`. The load is writes and votes. It is measured for SECONDS before each
 // flood, during it, and from 10 s after its end. Each flood is judged alone. A FLOOD is a part of the name of a flood
 // to run, and BUILT names another built checkout for the nodes. It needs Linux.
-//
-// The speed of a virtual machine changes by a quarter from one phase to the next. This process does the same work for
-// each write, so its processor time for a write shows that speed. The ratios are corrected by it.
 
 const honest = [1, 2, 3, 4, 5];
 const maxPauseMs = 200;
 const recoveryMs = 10_000;
 /** The least rates, beside those before the flood. */
 const least = { during: 0.5, after: 0.9 };
-/** The largest correction for the machine's speed. A client that keeps repeating its requests must not hide a stall. */
-const maxSlowdown = 1.4;
+/** The same for votes. They have one caller, whose rate shows only a stall. */
+const leastVotes = 0.2;
 const flooder = fileURLToPath(new URL('../../test/support/attacks/flooder.js', import.meta.url));
 const [seconds = '10', ...only] = process.argv.slice(2);
 const phaseMs = Number(seconds) * 1000;
@@ -88,8 +84,6 @@ interface Measured {
   /** A second. */
   readonly writes: number;
   readonly votes: number;
-  /** The processor time of this process for each write. */
-  readonly writeMicros: number;
   /** Of the honest node that has most: processor in percent of a core, and longest pause in milliseconds. */
   readonly cpu: number;
   readonly pause: number;
@@ -101,18 +95,14 @@ async function measure(ms: number): Promise<Measured> {
   const writesBefore = load.acknowledged;
   const decidedBefore = decided;
   const sinceMs = performance.now();
-  const ownBefore = process.threadCpuUsage();
   await new Promise((resolve) => setTimeout(resolve, ms));
   const perSecond = 1000 / (performance.now() - sinceMs);
   const writes = (load.acknowledged - writesBefore) * perSecond;
   const votes = (decided - decidedBefore) * perSecond;
-  const own = process.threadCpuUsage(ownBefore);
-  const writeMicros = (own.user + own.system) / (load.acknowledged - writesBefore);
   const spent = (await cpu()).map((now, node) => now - (used[node] ?? 0));
   return {
     writes,
     votes,
-    writeMicros,
     cpu: Math.round(100 * Math.max(...spent) * perSecond),
     pause: Math.round(Math.max(...(await Promise.all(honest.map(takeLongestPause))))),
   };
@@ -129,30 +119,27 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 /** Runs a flood, and prints its row. Returns what it has missed, and the measurement after it. */
 async function judge(
   name: string,
-  before: Pick<Measured, 'writes' | 'votes' | 'writeMicros'>,
+  before: Pick<Measured, 'writes' | 'votes'>,
 ): Promise<{ readonly misses: readonly string[]; readonly after: Measured }> {
   for (const attacker of attackers) attacker.send(name);
   const during = await measure(phaseMs);
   for (const attacker of attackers) attacker.send('');
   const recovery = await measure(recoveryMs);
   const after = await measure(phaseMs);
-  const slowdownIn = ({ writeMicros }: Measured): number => Math.min(maxSlowdown, writeMicros / before.writeMicros);
-  const ratioIn = (phase: Measured, what: 'writes' | 'votes'): number => (slowdownIn(phase) * phase[what]) / before[what];
+  const ratioIn = (phase: Measured, what: 'writes' | 'votes'): number => phase[what] / before[what];
   const writes = [
     { what: 'writes during it', ratio: ratioIn(during, 'writes'), limit: least.during },
     { what: 'writes after it', ratio: ratioIn(after, 'writes'), limit: least.after },
   ];
-  // One caller's votes are too few for a close limit.
   const votes = [
-    { what: 'votes during it', ratio: ratioIn(during, 'votes'), limit: least.during },
-    { what: 'votes after it', ratio: ratioIn(after, 'votes'), limit: least.during },
+    { what: 'votes during it', ratio: ratioIn(during, 'votes'), limit: leastVotes },
+    { what: 'votes after it', ratio: ratioIn(after, 'votes'), limit: leastVotes },
   ];
   const pauseMs = Math.max(during.pause, recovery.pause, after.pause);
   const memory = Math.round(Math.max(...(await scrape('process_resident_memory_bytes'))) / 2 ** 20);
   const cells = (ratios: typeof writes): string[] => ratios.map(({ ratio }) => ratio.toFixed(2));
-  const slowdowns = [during, after].map((phase) => slowdownIn(phase).toFixed(2));
   const rates = [Math.round(before.writes), ...cells(writes), before.votes.toFixed(1), ...cells(votes)];
-  print(name, ...rates, slowdowns.join(' '), during.cpu, pauseMs, memory);
+  print(name, ...rates, during.cpu, pauseMs, memory);
   // Without a rate before the flood, the ratio is no finite number.
   const low = [...writes, ...votes].filter(({ ratio, limit }) => !Number.isFinite(ratio) || ratio < limit);
   const misses = low.map(({ what, ratio, limit }) => `${name}: ${what} were ${ratio.toFixed(2)} of those before; the limit is ${limit}`);
@@ -172,13 +159,13 @@ try {
   );
   loops.add(loops.repeat(0, () => vote(1 + (decided % honest.length))));
   await measure(10_000);
-  print('flood', 'writes/s', 'during', 'after', 'votes/s', 'during', 'after', 'corrected', 'CPU %', 'pause ms', 'MiB');
+  print('flood', 'writes/s', 'during', 'after', 'votes/s', 'during', 'after', 'CPU %', 'pause ms', 'MiB');
   const misses: string[] = [];
   const calm = [await measure(phaseMs)];
   for (const name of names) {
-    // One lucky measurement must not fail the next flood.
-    const usual = (what: keyof Measured): number => median(calm.slice(-3).map((each) => each[what]));
-    const verdict = await judge(name, { writes: usual('writes'), votes: usual('votes'), writeMicros: usual('writeMicros') });
+    // The speed of a virtual machine drifts by over a tenth, so the slowest of the last three calm phases counts.
+    const usual = (what: keyof Measured): number => Math.min(...calm.slice(-3).map((each) => each[what]));
+    const verdict = await judge(name, { writes: usual('writes'), votes: usual('votes') });
     misses.push(...verdict.misses);
     calm.push(verdict.after);
   }

@@ -10,8 +10,11 @@ import { Attacker } from './attacker.ts';
 /** Bytes a second to each node: far more than an honest member sends, and little for a network. */
 const bytesPerSecond = 2_000_000;
 const everyMs = 10;
-/** Processor time for making frames. It runs on the machine of the others, and must not win by taking their processor. */
-const workMs = 2;
+/**
+ * The process uses this share of a core, with a flood and without one. A real flooder has a machine of its own, so only
+ * the frames may change the speed of the others.
+ */
+const coreShare = 0.2;
 
 const [directory = '', node = '', accomplice = '', ...endpoints] = process.argv.slice(2);
 const attacker = await Attacker.inPlaceOf({ directory, endpoints }, Number(node));
@@ -19,11 +22,9 @@ attacker.accomplice = nodeId(accomplice);
 let flood = '';
 let round = 0;
 let owed = 0;
-/** Negative after a frame that took longer than the time that was left. */
-let workLeftMs = 0;
 
 function usedMs(): number {
-  const { user, system } = process.threadCpuUsage();
+  const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 }
 
@@ -37,18 +38,23 @@ process.on('message', (name: string) => {
 });
 process.on('disconnect', () => process.exit(0));
 
+/** The processor time that the process may have used by now. */
+let allowedMs = usedMs();
+let lastMs = performance.now();
+
 setInterval(() => {
   const make = floods[flood] ?? realFloods[flood];
-  if (make === undefined) return;
+  const passedMs = performance.now() - lastMs;
+  lastMs += passedMs;
   // A process that was paused doesn't catch up.
-  owed = Math.min(owed + (bytesPerSecond * everyMs) / 1000, bytesPerSecond / 10);
-  const endMs = usedMs() + workLeftMs + workMs;
-  while (owed > 0 && usedMs() < endMs) {
+  allowedMs = Math.min(allowedMs + coreShare * passedMs, usedMs() + everyMs);
+  owed = Math.min(owed + (bytesPerSecond * passedMs) / 1000, bytesPerSecond / 10);
+  while (usedMs() < allowedMs) {
+    if (make === undefined || owed <= 0) continue;
     const before = attacker.sentBytes;
     attacker.tell(make, round++);
     owed -= (attacker.sentBytes - before) / attacker.others.length;
   }
-  workLeftMs = Math.min(0, endMs - usedMs());
 }, everyMs);
 
 process.send?.('ready');
