@@ -1,3 +1,4 @@
+import { changeOfRow } from '../../src/api/changes/change-views.ts';
 import { batchRoutes } from '../../src/api/routes/batches.ts';
 import { followRoute } from '../../src/api/routes/follow.ts';
 import { groupRoutes } from '../../src/api/routes/groups.ts';
@@ -17,7 +18,7 @@ import type { ClientNetworkParts } from '../clients/client-network.ts';
 import type { World } from '../world/world.ts';
 
 const moreRoutes = [
-  batchRoutes,
+  (node: NodeService) => batchRoutes(node, changeOfRow),
   groupRoutes,
   historyRoutes,
   messageRoutes,

@@ -18,7 +18,10 @@ import { batchRoutes } from './routes/batches.ts';
 import { changeRoutes } from './routes/changes.ts';
 import { invitationRoutes } from './routes/invitations.ts';
 import { notifierRoutes } from './routes/notifier.ts';
-import { waitingRoutes } from './routes/waiting.ts';
+import { waitingRoute } from './routes/waiting.ts';
+import { openChangesRoute, waitingReviews } from './routes/reviews.ts';
+import { OpenChanges } from './review-queue/open-changes.ts';
+import { changeOfRow } from './changes/change-views.ts';
 import { landingRoutes } from './routes/landings.ts';
 import { machineRoutes } from './routes/machines.ts';
 import { sourceRoutes } from './routes/sources.ts';
@@ -150,6 +153,7 @@ async function routesOf(
 ): Promise<readonly Route[]> {
   // The leader takes such changes from voters only.
   const administered = (each: Route): Route => (each.method === 'GET' || each.needs === 'operator' ? each : byVoter(node, each));
+  const openChanges = new OpenChanges(node);
   const own: Route[] = [
     ...nodeRoutes(node, diagnostics, { ...rules, host, chaos }),
     rightsRoute(access),
@@ -165,12 +169,13 @@ async function routesOf(
     ...historyRoutes(node).map(administered),
     historyStatsRoute(node),
     ...queueRoutes(node),
-    ...waitingRoutes(node),
+    waitingRoute(node, waitingReviews(openChanges)),
+    openChangesRoute(openChanges),
     ...notifierRoutes(node).map(administered),
     ...queueStatsRoutes(node),
     ...groupRoutes(node),
     ...scheduleRoutes(node),
-    ...batchRoutes(node),
+    ...batchRoutes(node, changeOfRow),
     ...changeRoutes(node),
     ...landingRoutes(node),
     ...voteRoutes(node),

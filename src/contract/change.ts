@@ -1,14 +1,13 @@
 import * as z from 'zod';
-import { commitPattern } from '../core/source.ts';
 import { changeFactsFile } from '../tasks/history-records.ts';
 import { requestParts } from './requests/parts.ts';
+import { commitSchema } from './source.ts';
 
 // The formats of `agent run --worktree`, which workers write and reviewers read. To nodes they are ordinary data.
 
 /** The names of the files that a change attaches to its attempt. */
 export const changeFiles = { facts: changeFactsFile, patch: 'change.patch', check: 'check.log', resolution: 'resolution.patch' } as const;
 
-export const commitSchema = z.string().regex(commitPattern);
 /** The name of a worktree. It is safe in a path and in a ref. */
 export const slugSchema = z.string().regex(/^[A-Za-z\d][\w-]{0,119}$/);
 

@@ -1,6 +1,7 @@
 import * as z from 'zod';
-import { maxSourceName, repositoryPattern } from '../core/source.ts';
-import { commitSchema } from './change.ts';
+import { commitPattern, maxSourceName, repositoryPattern } from '../core/source.ts';
+
+export const commitSchema = z.string().regex(commitPattern);
 
 export const sourceBody = z.strictObject({
   repository: z.string().regex(repositoryPattern).describe('an id that is equal in all clones'),

@@ -4,6 +4,15 @@ import type { Raft } from '../raft/raft.ts';
 import type { Links } from './links.ts';
 import type { ReplicaPorts } from './replica-options.ts';
 
+/** The levels of a shortage of disk space or memory. A higher level includes the lower ones. Frames carry the numbers. */
+export const shortageLevels = {
+  none: 0,
+  /** There is no room for new keys and tasks. */
+  noNewData: 1,
+  /** There is no room for the results of tasks either. */
+  noResults: 2,
+} as const;
+
 interface DiskRoomParts extends Pick<ReplicaPorts, 'clock' | 'diskShortage' | 'memoryShortage'> {
   readonly raft: Pick<Raft, 'id' | 'role' | 'leader' | 'configuration'>;
   readonly links: Pick<Links, 'isReachable'>;
@@ -22,8 +31,8 @@ export class DiskRoom {
     this.#parts = parts;
   }
 
-  hear(node: NodeId, shortage: number = 0): void {
-    if (shortage > 0) this.#short.set(node, shortage);
+  hear(node: NodeId, shortage: number = shortageLevels.none): void {
+    if (shortage > shortageLevels.none) this.#short.set(node, shortage);
     else this.#short.delete(node);
   }
 
@@ -35,17 +44,18 @@ export class DiskRoom {
   /** The least shortage of a majority that can be reached, as far as this node or its leader knows. */
   get ofCluster(): number {
     const { raft, links, clock } = this.#parts;
-    const of = (node: NodeId): number => (node === raft.id ? this.#own : (this.#short.get(node) ?? 0));
-    if (raft.role !== 'leader') return raft.leader === undefined ? 0 : of(raft.leader);
-    if (this.#short.size === 0 && this.#own === 0) return 0;
+    const { none, noNewData, noResults } = shortageLevels;
+    const of = (node: NodeId): number => (node === raft.id ? this.#own : (this.#short.get(node) ?? none));
+    if (raft.role !== 'leader') return raft.leader === undefined ? none : of(raft.leader);
+    if (this.#short.size === 0 && this.#own === none) return none;
     const most = Math.max(this.#own, ...this.#short.values());
     const nowMs = clock.monotonicMs();
     const isEnough = (shortage: number): boolean =>
       most <= shortage || jointVote(raft.configuration, (node) => of(node) <= shortage && links.isReachable(node, nowMs)) === 'won';
-    return isEnough(0) ? 0 : isEnough(1) ? 1 : 2;
+    return [none, noNewData].find(isEnough) ?? noResults;
   }
 
   get #own(): number {
-    return Math.max(this.#parts.diskShortage?.() ?? 0, this.#parts.memoryShortage?.() ?? 0);
+    return Math.max(this.#parts.diskShortage?.() ?? shortageLevels.none, this.#parts.memoryShortage?.() ?? shortageLevels.none);
   }
 }

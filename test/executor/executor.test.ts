@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createClient, createWorker } from '../../src/client/index.ts';
 import { shellDriver } from '../../src/executor/drivers/shell.ts';
-import { createExecutor } from '../../src/executor/executor.ts';
+import { createChangeExecutor } from '../../src/executor/change-executor.ts';
 import { localNode } from '../support/api/local-node.ts';
 import { Shop } from '../support/executor/shop.ts';
 
@@ -14,7 +14,7 @@ describe('executor @slow', () => {
     try {
       worker.onTask(
         'fix',
-        await createExecutor({ client, driver, folder: shop.first, env: shop.env, worktree: { check: 'grep 2 price.txt' } }),
+        await createChangeExecutor({ client, driver, folder: shop.first, env: shop.env, worktree: { check: 'grep 2 price.txt' } }),
       );
       await worker.start();
 

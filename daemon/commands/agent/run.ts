@@ -5,7 +5,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Environment } from '../../../src/core/environment.ts';
 import { isName, namePattern } from '../../../src/core/ids.ts';
 import { commandCapability } from '../../../src/core/instructions.ts';
-import type { Driver } from '../../../src/executor/drivers/driver.ts';
+import type { CodingDriver } from '../../../src/executor/sandbox/coding-driver.ts';
 import { isInstalled, presetDriver } from '../../../src/executor/drivers/preset-driver.ts';
 import type { PresetChoice } from '../../../src/executor/drivers/preset-run.ts';
 import { type PresetName, presetNames, presets } from '../../../src/executor/drivers/presets.ts';
@@ -85,7 +85,7 @@ function driverOf(
   { exec, preset: name, budget, judge, stdin, unavailableExit = [] }: RunFlags,
   args: readonly string[],
   env: Environment,
-): Driver | undefined {
+): CodingDriver | undefined {
   if (name === undefined) {
     if (exec === undefined && judge === undefined) throw usageError('no command is given', 'set --exec, --preset, --model or --judge');
     if (args.length > 0) throw usageError(`${args.join(' ')} is for the tool of a --preset`, 'put the whole command of --exec in quotes');

@@ -19,11 +19,13 @@ import { typesLabel } from '../../../src/core/source.ts';
 import { backgroundTime } from '../../../src/core/system-time.ts';
 import { checkVoting } from '../../../src/executor/change/approval.ts';
 import type { ChangeOptions } from '../../../src/executor/change/options.ts';
-import type { Driver } from '../../../src/executor/drivers/driver.ts';
+import type { CodingDriver } from '../../../src/executor/sandbox/coding-driver.ts';
 import type { ExecutorHost } from '../../../src/executor/execution/host.ts';
 import type { ResultRules } from '../../../src/executor/execution/result.ts';
 import { WorkerBrokenError } from '../../../src/executor/execution/unavailable.ts';
+import { type ChangeExecutorOptions, createChangeExecutor } from '../../../src/executor/change-executor.ts';
 import { createExecutor, type Executor } from '../../../src/executor/executor.ts';
+import { withoutForgeToken } from '../../../src/executor/forge/open-forge.ts';
 import { Git, noGitPlace } from '../../../src/executor/git/git.ts';
 import { RemoteAwayError } from '../../../src/executor/git/known-remote.ts';
 import { announceWorker } from '../../../src/executor/git/source.ts';
@@ -47,7 +49,7 @@ export interface CommandWorkerOptions {
   /** The longest outage that a command outlasts; 0 for a worker without patience. */
   readonly patienceMs: number;
   /** Shell command or coding agent for each task. Without it, the worker claims no tasks. */
-  readonly driver: Driver | undefined;
+  readonly driver: CodingDriver | undefined;
   /** Set with `--worktree`. */
   readonly worktree: ChangeOptions | undefined;
   readonly rules: ResultRules;
@@ -102,7 +104,7 @@ export async function runCommands(options: CommandWorkerOptions, { interrupt: st
     const host = { client, rules, maySpawn, stallMs: options.stallMs, env, secrets, stop: anySignal(stop, done.signal), hurry, log };
     if (driver !== undefined || judge !== undefined) await watchdog.prove();
     const prepareAccess = async (): Promise<void> => await options.access?.prepare(stop);
-    const create = driver && (() => createExecutor({ ...host, driver, folder: process.cwd(), worktree, prepareAccess }));
+    const create = driver && (() => executorFor({ ...host, driver, folder: process.cwd(), prepareAccess }, worktree));
     const executor = create && (await onceRemoteAnswers(create, stop, options));
     if (!stop.aborted) await serve(options, executor, host);
   } catch (error) {
@@ -245,4 +247,9 @@ async function hasStarted(start: () => Promise<void>, stop: AbortSignal, { log, 
     }
   }
   return false;
+}
+
+function executorFor(options: Omit<ChangeExecutorOptions, 'worktree'>, worktree: CommandWorkerOptions['worktree']): Promise<Executor> {
+  if (worktree !== undefined) return createChangeExecutor({ ...options, worktree });
+  return createExecutor({ ...options, env: withoutForgeToken(options.env, undefined) });
 }

@@ -10,7 +10,6 @@ import { idOfRow, lastInGroup, reusedFromOf, rowGroup, rowOf } from '../../tasks
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { durationMsOf, isDisputed, isFailure, type Task } from '../../tasks/task.ts';
 import { costOfRow } from '../../tasks/usage.ts';
-import { changeOfRow } from '../changes/change-views.ts';
 import { gapsView } from '../history-views.ts';
 import type { ReadBounds } from '../past/task-records.ts';
 import { shownJson } from '../text.ts';
@@ -111,11 +110,15 @@ interface RowsQuery extends RowFilter {
   readonly limit: number;
 }
 
+/** Finds the change that a row has ended with, if any. */
+export type ChangeOfRow = (node: NodeService, row: StoredTask, bounds: ReadBounds) => Promise<ViewOf<typeof rowAnswer>['change']>;
+
 export async function pageOfRows(
   node: NodeService,
   batch: StoredBatch,
   { state, search, cursor: after, limit, changes = false }: RowsQuery,
   caller: ReadBounds,
+  changeOfRow: ChangeOfRow,
 ): Promise<ViewOf<typeof rowsAnswer>> {
   const { rows, last, gaps } = await readRows(node, batch, { after, limit: (state ?? search) === undefined ? limit : Infinity }, caller);
   const isWanted = rowTestOf({ state, search });

@@ -18,13 +18,13 @@ import type { NodeService } from '../../node/service.ts';
 import type { StoredBatch } from '../../tasks/batches.ts';
 import { batchNamed, batchView } from '../batches/batch-view.ts';
 import { cancelRows } from '../batches/change-rows.ts';
-import { pageOfRows } from '../batches/read-rows.ts';
+import { type ChangeOfRow, pageOfRows } from '../batches/read-rows.ts';
 import { retryRows } from '../batches/retry-rows.ts';
 import { submitRows } from '../batches/submit-rows.ts';
 import { resultOf, route, type Route } from '../route.ts';
 import { fitting, pageByName } from '../views.ts';
 
-export const batchRoutes = (node: NodeService): Route[] => [
+export const batchRoutes = (node: NodeService, changeOfRow: ChangeOfRow): Route[] => [
   route({
     method: 'GET',
     path: '/v1/batches',
@@ -85,7 +85,7 @@ export const batchRoutes = (node: NodeService): Route[] => [
     answers: { 200: rowsAnswer },
     handle: async (request) => {
       await request.read(request.query.consistency);
-      return { body: await pageOfRows(node, batchNamed(node, request.params.id), request.query, request) };
+      return { body: await pageOfRows(node, batchNamed(node, request.params.id), request.query, request, changeOfRow) };
     },
   }),
   route({

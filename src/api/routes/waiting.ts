@@ -1,76 +1,29 @@
 import { waitingAnswer } from '../../contract/answers/waiting.ts';
 import { readQuery } from '../../contract/requests/general.ts';
-import { type OpenChange, openChangesAnswer } from '../../contract/reviews.ts';
-import { QuorateError } from '../../core/errors.ts';
-import { taskArgument } from '../../core/ids.ts';
-import { counted } from '../../core/words.ts';
 import type { NodeService } from '../../node/service.ts';
 import { stalledTasksOf } from '../../node/work/stalled-tasks.ts';
 import { waitingIn, type WaitingItem } from '../../node/work/waiting.ts';
-import { OpenChanges } from '../review-queue/open-changes.ts';
-import { gapsView } from '../history-views.ts';
-import { route, type Route } from '../route.ts';
+import { route, type Route, type RouteContext } from '../route.ts';
 
-/** The lists of all that waits for a person. */
-export function waitingRoutes(node: NodeService): Route[] {
-  const changes = new OpenChanges(node);
-  return [
-    route({
-      method: 'GET',
-      path: '/v1/waiting',
-      cell: 'listWaiting',
-      needs: 'read',
-      summary:
-        'What waits for a person: pauses, empty budgets, outages, rests, stalled commands, approvals, questions, answers without agreement, failed predecessors, reviews and red targets',
-      query: readQuery,
-      answers: { 200: waitingAnswer },
-      handle: async (request) => {
-        await request.read(request.query.consistency);
-        // A node that has yet to copy the history still lists all else.
-        const open = await changes.list(request).catch((error: unknown) => {
-          if (!(error instanceof QuorateError)) throw error;
-          return { items: [], isCut: true };
-        });
-        const { items, isCut } = waitingIn(node.state(), node.logTs());
-        const stalls = stalledTasksOf(node).map(({ item }) => item);
-        return {
-          body: { items: [...items, ...stalls, ...redTargetsOf(open.items), ...open.items.flatMap(reviewOf)], isCut: isCut || open.isCut },
-        };
-      },
-    }),
-    route({
-      method: 'GET',
-      path: '/v1/changes',
-      cell: 'listWaiting',
-      needs: 'read',
-      summary: 'The changes that have passed, and are neither merged nor rejected; of each only its newest revision',
-      query: readQuery,
-      answers: { 200: openChangesAnswer },
-      handle: async (request) => {
-        await request.read(request.query.consistency);
-        const { gaps, ...list } = await changes.list(request);
-        return { body: { ...list, gaps: gapsView(gaps) } };
-      },
-    }),
-  ];
-}
+/** Lists what waits for a person in a product on top of the tasks. */
+export type FurtherWaiting = (request: RouteContext) => Promise<{ readonly items: readonly WaitingItem[]; readonly isCut: boolean }>;
 
-function reviewOf({ id, stage, queue, title, prompt, resolution, ...whole }: OpenChange): WaitingItem[] {
-  if (stage !== 'unreviewed') return [];
-  const { files, added, removed } = resolution ?? whole;
-  const size = `${counted(files, 'file')}, +${added} -${removed}`;
-  const detail = `${resolution === undefined ? 'its change' : `the resolution of ${resolution.of}`} waits for a review (${size})`;
-  const [next, or] = [`quorate task diff ${taskArgument(id)}`, `quorate task review ${taskArgument(id)} --approve`];
-  return [{ gate: 'review', task: id, queue, title, prompt, detail, next, or }];
-}
-
-/** One item stands for all changes of a landing. */
-function redTargetsOf(changes: readonly OpenChange[]): Iterable<WaitingItem> {
-  const items = new Map<string, WaitingItem>();
-  for (const { stage, queue, landing } of changes) {
-    if (stage !== 'landing' || landing?.state !== 'blocked') continue;
-    const { id, onto, detail = `${onto} is red` } = landing;
-    items.set(id, { gate: 'landing', task: id, queue, title: `Landing onto ${onto}`, detail });
-  }
-  return items.values();
-}
+/** The list of all that waits for a person. */
+export const waitingRoute = (node: NodeService, listFurther: FurtherWaiting): Route =>
+  route({
+    method: 'GET',
+    path: '/v1/waiting',
+    cell: 'listWaiting',
+    needs: 'read',
+    summary:
+      'What waits for a person: pauses, empty budgets, outages, rests, stalled commands, approvals, questions, answers without agreement, failed predecessors, reviews and red targets',
+    query: readQuery,
+    answers: { 200: waitingAnswer },
+    handle: async (request) => {
+      await request.read(request.query.consistency);
+      const further = await listFurther(request);
+      const { items, isCut } = waitingIn(node.state(), node.logTs());
+      const stalls = stalledTasksOf(node).map(({ item }) => item);
+      return { body: { items: [...items, ...stalls, ...further.items], isCut: isCut || further.isCut } };
+    },
+  });

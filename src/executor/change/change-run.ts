@@ -6,7 +6,7 @@ import { shortenedText } from '../../client/worker/outcome.ts';
 import type { Change, Revision } from '../../contract/change.ts';
 import { plainTextOf } from '../../contract/prompt.ts';
 import { messageOf } from '../../core/errors.ts';
-import type { Workspace } from '../drivers/driver.ts';
+import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import type { Execution } from '../execution/execution.ts';
 import { changedPaths, type Diff, diffOf, someOf } from '../git/diff.ts';
 import { keepIgnored, type KeptFiles, keptFolderOf, keptIn } from '../git/kept-files.ts';
@@ -163,7 +163,7 @@ export class ChangeRun {
     return outcome.failure === undefined ? '' : `\n\n${checkFeedback(outcome, [])}`;
   }
 
-  async #workspaceFor(request: string | undefined): Promise<Workspace> {
+  async #workspaceFor(request: string | undefined): Promise<CodingWorkspace> {
     const { workspace, worktree } = this.#opened;
     const { round } = this.#keeper.progress;
     const file = join(worktree.lock.scratch, 'feedback.txt');

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { FatalTaskError } from '../../client/index.ts';
 import { isThere } from '../../storage/files.ts';
-import type { Workspace } from '../drivers/driver.ts';
+import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import type { Execution } from '../execution/execution.ts';
 import { someOf } from '../git/diff.ts';
 import type { WorktreeSnapshots } from '../git/snapshots.ts';
@@ -20,7 +20,7 @@ import { type ChangeProgress, progressSchema } from './progress.ts';
 export interface ChangeWorkspace {
   readonly origin: Origin;
   readonly worktree: Worktree;
-  readonly workspace: Workspace;
+  readonly workspace: CodingWorkspace;
   readonly snapshots: WorktreeSnapshots;
   /** The point from which the execution goes on. */
   readonly progress: ChangeProgress;
@@ -33,7 +33,7 @@ export class WorkspaceOpener {
   readonly #execution: Execution;
   readonly #origin: Origin;
   readonly #holder: LockHolder;
-  readonly #workspace: Workspace;
+  readonly #workspace: CodingWorkspace;
 
   constructor(parts: ChangeParts, execution: Execution, origin: Origin) {
     const { task, context } = execution;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { asWork, leaseWatchOf } from '../../client/worker/handler-call.ts';
 import type { Environment } from '../../core/environment.ts';
-import type { Workspace } from '../drivers/driver.ts';
+import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import type { Execution } from '../execution/execution.ts';
 import { hasEndedWithWorker } from '../execution/host.ts';
 import { WorkerBrokenError } from '../execution/unavailable.ts';
@@ -42,7 +42,7 @@ export const changeEnv = (env: Environment, port: number): Environment => ({
 const workersSteps = /^(base|(check|vote)-\d+)-[\da-f]{12}(-refused)?$/;
 
 /** The folder and the variables with which setup, tool and check run in a worktree. */
-export function workspaceIn({ repository, subfolder, sandbox }: ChangeParts, worktree: Worktree, base: string): Workspace {
+export function workspaceIn({ repository, subfolder, sandbox }: ChangeParts, worktree: Worktree, base: string): CodingWorkspace {
   const folder = join(worktree.folder, subfolder);
   return {
     folder,
@@ -59,7 +59,7 @@ export async function runFlagCommand(
   flag: 'setup' | 'check',
   command: string,
   owner: CommandOwner,
-  { folder: cwd, env: own, onStart, sandbox }: Workspace,
+  { folder: cwd, env: own, onStart, sandbox }: CodingWorkspace,
   timeoutMs: number,
 ): Promise<CommandEnd> {
   // A link in its place could lead out of the worktree.

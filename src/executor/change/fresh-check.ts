@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { Workspace } from '../drivers/driver.ts';
+import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import { type LockMode, withFolderLock } from '../process/folder-lock.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
 import { bareBaseline, type Baseline, type WorktreeFiles } from '../git/worktree-files.ts';
@@ -52,7 +52,7 @@ async function runCommandsIn(
 export async function runCheck(
   { options: { check, checkTimeoutMs }, repository }: ChangeParts,
   owner: CommandOwner,
-  { workspace, files, commit }: { readonly workspace: Workspace; readonly files: WorktreeFiles; readonly commit: string },
+  { workspace, files, commit }: { readonly workspace: CodingWorkspace; readonly files: WorktreeFiles; readonly commit: string },
 ): Promise<CheckOutcome> {
   if (check === undefined) return { output: '' };
   const { failure, output, wasPaused } = await runFlagCommand('check', check, owner, workspace, checkTimeoutMs);

@@ -1,4 +1,4 @@
-import type { Driver } from '../drivers/driver.ts';
+import type { CodingDriver } from '../sandbox/coding-driver.ts';
 import type { Forge } from '../forge/forge.ts';
 import type { ForgeOptions } from '../forge/open-forge.ts';
 import type { RepositoryOptions } from '../git/open-repository.ts';
@@ -42,7 +42,7 @@ export interface ChangeParts {
   readonly repository: Repository;
   /** The folder of `options.dir`, from the top of the repository. Empty for the top itself. */
   readonly subfolder: string;
-  readonly driver: Driver;
+  readonly driver: CodingDriver;
   readonly sandbox?: Sandbox | undefined;
   readonly forge?: Forge | undefined;
   /** The reasons for which a check may pass a broken change. The output of each change repeats them. */

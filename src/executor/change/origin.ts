@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import { FatalTaskError, type WorkerTask } from '../../client/index.ts';
-import { baseSchema, commitSchema, plainSlugOf, type Revision, revisionSchema, slugOf, slugSchema } from '../../contract/change.ts';
+import { baseSchema, plainSlugOf, type Revision, revisionSchema, slugOf, slugSchema } from '../../contract/change.ts';
+import { commitSchema } from '../../contract/source.ts';
 import { inAnyCase } from '../../contract/prompt.ts';
 import { taskArgument } from '../../core/ids.ts';
 import { isThere } from '../../storage/files.ts';

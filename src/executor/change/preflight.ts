@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import { messageOf } from '../../core/errors.ts';
-import type { Driver } from '../drivers/driver.ts';
+import type { CodingDriver } from '../sandbox/coding-driver.ts';
 import type { ExecutorHost } from '../execution/host.ts';
 import { openForge } from '../forge/open-forge.ts';
 import { pathspecsOf } from '../git/diff.ts';
@@ -30,7 +30,7 @@ const sweepEveryMs = 3_600_000;
 export async function prepareChanges(
   folder: string,
   options: ChangeOptions,
-  driver: Driver,
+  driver: CodingDriver,
   host: ExecutorHost,
   ownEnv = host.env,
 ): Promise<ChangeParts> {

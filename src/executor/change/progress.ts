@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { commitSchema } from '../../contract/change.ts';
+import { commitSchema } from '../../contract/source.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { Execution } from '../execution/execution.ts';
 import type { Confine } from '../git/git.ts';

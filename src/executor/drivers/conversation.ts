@@ -8,12 +8,12 @@ import { WorkerBrokenError } from '../execution/unavailable.ts';
 import { isSameMachine, type MachineIdentity } from '../process/machine.ts';
 import { newestChangeMs } from '../process/newest-change.ts';
 import type { AccountCheck } from './account-check.ts';
-import type { Turn } from './driver.ts';
+import type { CodingTurn, CodingWorkspace } from '../sandbox/coding-driver.ts';
 import { budgetError, type PresetChoice, PresetRun, type PresetRunParts } from './preset-run.ts';
 import { presets } from './presets.ts';
 import { asMessage, promptOf } from './prompt.ts';
 import { type Counted, countedSchema, type Spent, spentSchema } from './run-cost.ts';
-import type { runTaskCommand } from './task-command.ts';
+import type { TaskCommand } from './task-command.ts';
 import { UnexplainedError } from './trouble.ts';
 
 const sessionSchema = z.object({
@@ -44,7 +44,7 @@ export interface ConversationParts extends Pick<PresetRunParts, 'env' | 'reserve
   readonly usersSessions: Map<string, Counted>;
   readonly accountCheck: Pick<AccountCheck, 'judge' | 'onAnswer'>;
   readonly machine: MachineIdentity;
-  readonly runCommand: typeof runTaskCommand;
+  readonly runCommand: (command: TaskCommand, execution: Execution, workspace: CodingWorkspace) => Promise<unknown>;
 }
 
 /**
@@ -67,7 +67,7 @@ export class Conversation {
   }
 
   /** Returns the tool's answer. */
-  async take(turn: Turn): Promise<unknown> {
+  async take(turn: CodingTurn): Promise<unknown> {
     try {
       return await this.#answer(turn);
     } catch (error) {
@@ -78,7 +78,7 @@ export class Conversation {
     }
   }
 
-  async #answer(turn: Turn): Promise<unknown> {
+  async #answer(turn: CodingTurn): Promise<unknown> {
     const session = this.#session;
     if (session === undefined) return await this.#follow(this.#runFor(turn), turn);
     let obstacle = this.#obstacleTo(session, turn);
@@ -98,7 +98,7 @@ export class Conversation {
     return await this.#follow(this.#runFor({ ...turn, earlierWork: turn.earlierWork ?? begunEarlier }), turn);
   }
 
-  #obstacleTo({ tool, machine, machineId, folder, stage }: Session, { workspace }: Turn): string | undefined {
+  #obstacleTo({ tool, machine, machineId, folder, stage }: Session, { workspace }: CodingTurn): string | undefined {
     if (tool !== this.#choice.name) return `belongs to ${tool}`;
     if (!isSameMachine({ id: machineId, name: machine }, this.#parts.machine)) return `is on another machine, ${machine}`;
     if (folder !== workspace.folder) return `belongs to the folder ${folder}`;
@@ -106,7 +106,7 @@ export class Conversation {
   }
 
   /** @throws FatalTaskError if nothing is left of `--budget`. */
-  #runFor(turn: Turn, resumed?: Session): PresetRun {
+  #runFor(turn: CodingTurn, resumed?: Session): PresetRun {
     const { request, earlierWork, workspace } = turn;
     const spent = this.#spent;
     const overBudget = budgetError(this.#choice, spent);
@@ -126,7 +126,7 @@ export class Conversation {
     return run;
   }
 
-  async #follow(run: PresetRun, turn: Turn): Promise<unknown> {
+  async #follow(run: PresetRun, turn: CodingTurn): Promise<unknown> {
     const { workspace } = turn;
     const startMs = Date.now();
     const isFirst = turn.round === 1 && turn.earlierWork === undefined && (this.#session?.stage ?? 'opened') === 'opened';
@@ -149,7 +149,7 @@ export class Conversation {
   }
 
   /** @throws FatalTaskError if the tool was denied a call, and has changed no file. A retry would be denied too. */
-  async #demandWork({ denial }: PresetRun, { folder }: Turn['workspace'], startMs: number): Promise<void> {
+  async #demandWork({ denial }: PresetRun, { folder }: CodingTurn['workspace'], startMs: number): Promise<void> {
     const { checkpoint, filesFolder, ended } = this.#execution;
     if (denial === undefined) return;
     // A file's time has fractions of a millisecond, which `startMs` lacks.
@@ -162,7 +162,7 @@ export class Conversation {
   }
 
   /** Runs the tool in a session that the checkpoint doesn't keep. */
-  async #askAside(message: string, workspace: Turn['workspace']): Promise<unknown> {
+  async #askAside(message: string, workspace: CodingTurn['workspace']): Promise<unknown> {
     const run = new PresetRun(this.#choice, this.#execution, {
       ...this.#surroundingsIn(workspace),
       spent: this.#spent,
@@ -176,11 +176,15 @@ export class Conversation {
   }
 
   /** Every run of the tool has the same variables and the same sandbox. */
-  #surroundingsIn({ env, folder, sandbox }: Turn['workspace']): Pick<PresetRunParts, 'env' | 'folder' | 'sandbox' | 'timers'> {
+  #surroundingsIn({ env, folder, sandbox }: CodingTurn['workspace']): Pick<PresetRunParts, 'env' | 'folder' | 'sandbox' | 'timers'> {
     return { env: { ...this.#parts.env, ...env }, folder, sandbox: sandbox?.tool, timers: this.#parts.timers };
   }
 
-  #onProgress({ session: id, cost, hasBegun, hasAnswered }: PresetRun, { round, workspace }: Turn, stageAtStart: Session['stage']): void {
+  #onProgress(
+    { session: id, cost, hasBegun, hasAnswered }: PresetRun,
+    { round, workspace }: CodingTurn,
+    stageAtStart: Session['stage'],
+  ): void {
     const [{ checkpoint }, { folder }] = [this.#execution, workspace];
     const { name: machine, id: machineId } = this.#parts.machine;
     const stage = stageAtStart === 'opened' && hasBegun ? 'begun' : stageAtStart;

@@ -1,15 +1,13 @@
 import type { Environment } from '../../core/environment.ts';
 import type { Execution } from '../execution/execution.ts';
 import type { SubprocessOptions } from '../process/subprocess.ts';
-import type { Confinement } from '../sandbox/sandbox.ts';
-import type { CodingTool } from '../sandbox/tool-home.ts';
 
 /** The part of an executor that does a task's work: a command, a coding tool or a model. It serves all tasks. */
 export interface Driver {
   /** The user's shell command, if the driver runs one. A worktree must have the files that it names. */
   readonly script?: string;
-  /** The coding tool, if the driver runs one. */
-  readonly tool?: CodingTool;
+  /** Set if its answers are prose, in which secrets are masked. Other answers are data, which is never altered. */
+  readonly answers?: 'prose';
   /** Set if it starts no process. Its tasks then need no folder for attachments, and never wait for the disk. */
   readonly files?: 'none';
   /**
@@ -37,11 +35,22 @@ export interface Workspace extends Pick<SubprocessOptions, 'onStart'> {
   /** Variables that replace those of the worker and the task. */
   readonly env?: Environment;
   /** Set with `--sandbox`. */
-  readonly sandbox?: Confinement | undefined;
+  readonly sandbox?: CommandSandbox | undefined;
   /** Set if no process may outlast the command that has started it. */
   readonly leftovers?: 'end';
   /** Matches the names of steps that no command may take, because the worker acts on their values. */
   readonly workersSteps?: RegExp;
   /** Makes the folder's files durable. It is called before a command's step is saved. */
   readonly saveFiles?: () => Promise<void>;
+}
+
+export type SandboxedFlag = 'setup' | 'check' | 'exec';
+export type Started = Pick<SubprocessOptions, 'command' | 'env'>;
+
+/** Runs commands with fewer rights than the worker has. */
+export interface CommandSandbox {
+  /** Returns the private home, and creates it if it is missing. */
+  openHome(): Promise<string>;
+  /** Turns a command with all its variables into the process to start. No other command may run in the worktree. */
+  confine(flag: SandboxedFlag, command: SubprocessOptions['command'], env: Environment): Promise<Started>;
 }

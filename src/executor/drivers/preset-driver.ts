@@ -5,17 +5,17 @@ import type { Execution } from '../execution/execution.ts';
 import { WorkerBrokenError } from '../execution/unavailable.ts';
 import { thisMachine } from '../process/machine.ts';
 import { timeLimits } from '../process/time-limits.ts';
+import type { CodingDriver, CodingWorkspace } from '../sandbox/coding-driver.ts';
 import { findProgram } from '../sandbox/toolchain.ts';
 import { AccountCheck } from './account-check.ts';
 import { Conversation } from './conversation.ts';
-import type { Driver, Workspace } from './driver.ts';
 import type { PresetChoice } from './preset-run.ts';
 import { type PresetName, presets } from './presets.ts';
 import type { Counted } from './run-cost.ts';
 import { runTaskCommand, type TaskCommand } from './task-command.ts';
 
 /** Runs a coding tool for each turn. The turns of a task continue one session of the tool. */
-export function presetDriver(choice: PresetChoice): Driver {
+export function presetDriver(choice: PresetChoice): CodingDriver {
   const usersSessions = new Map<string, Counted>();
   const accountCheck = new AccountCheck();
   const conversations = new WeakMap<Execution, Conversation>();
@@ -36,6 +36,7 @@ export function presetDriver(choice: PresetChoice): Driver {
     });
   };
   return {
+    answers: 'prose',
     tool: { name: choice.name, args: choice.args, needs: presets[choice.name].needs },
     async takeTurn(execution, turn) {
       const conversation = conversations.get(execution) ?? (await open(execution));
@@ -49,7 +50,7 @@ export function presetDriver(choice: PresetChoice): Driver {
 const renewalMs = 2000;
 
 /** Runs the tool. In the sandbox it may lose a race for the renewal of the sign-in, which stops no worker. */
-async function runSignedIn(command: TaskCommand, execution: Execution, workspace: Workspace): Promise<unknown> {
+async function runSignedIn(command: TaskCommand, execution: Execution, workspace: CodingWorkspace): Promise<unknown> {
   const signIn = workspace.sandbox?.tool?.useSignIn();
   try {
     return await runTaskCommand(command, execution, workspace);

@@ -67,8 +67,8 @@ export class RunCost {
   }
 
   /**
-   * The cluster charges nothing for a unit that a last report leaves out. So a tool that counts only tokens would never
-   * use up a budget in usd. Without any report, the cluster charges the reserves itself.
+   * The reserves of the units that the tool doesn't count. Before state version 10, the cluster charges nothing for a
+   * unit that a last report leaves out. So a tool that counts only tokens would never use up a budget in usd.
    */
   get reserved(): Usage {
     const units = Object.keys(this.used);

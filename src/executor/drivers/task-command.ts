@@ -12,11 +12,10 @@ import { unavailable, WorkerBrokenError } from '../execution/unavailable.ts';
 import { type Exit, ExitError } from '../process/exit-error.ts';
 import { leakText } from '../process/secret-values.ts';
 import { type Printed, Subprocess, type SubprocessOptions, type SubprocessResult } from '../process/subprocess.ts';
-import type { CommandSandbox } from '../sandbox/sandbox.ts';
 import { BackgroundSteps } from '../steps/background-steps.ts';
 import { CommandSteps } from '../steps/command-steps.ts';
 import { withStepSocket } from '../steps/step-socket.ts';
-import type { Workspace } from './driver.ts';
+import type { CommandSandbox, Workspace } from './driver.ts';
 import { StallWatch } from './stall-watch.ts';
 
 /** The process that a driver starts for a turn, and how its output is read. */

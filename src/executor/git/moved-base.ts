@@ -1,4 +1,4 @@
-import { commitSchema } from '../../contract/change.ts';
+import { commitSchema } from '../../contract/source.ts';
 import { isThere } from '../../storage/files.ts';
 import { diffOf } from './diff.ts';
 import type { Confine, Git } from './git.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { commitSchema } from '../../contract/change.ts';
+import { commitSchema } from '../../contract/source.ts';
 import { familyOf, idInFamily } from '../../contract/repository.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { TaskSource } from '../../core/source.ts';

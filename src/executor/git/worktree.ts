@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { commitSchema } from '../../contract/change.ts';
+import { commitSchema } from '../../contract/source.ts';
 import { jsonIn } from '../../core/parse-json.ts';
 import { isThere, readIfThere, writeDurably } from '../../storage/files.ts';
 import { removeFolder } from '../process/untrusted-files.ts';

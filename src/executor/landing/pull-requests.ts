@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { FatalTaskError } from '../../client/index.ts';
-import { commitSchema } from '../../contract/change.ts';
+import { commitSchema } from '../../contract/source.ts';
 import { type LandingItem, mayLand, type ReadyItem } from '../../contract/landing.ts';
 import { landingLimits } from '../../core/landing.ts';
 import { ForgeBusyError, ForgeError } from '../forge/forge-http.ts';

@@ -28,9 +28,6 @@ export interface SubprocessOptions {
   readonly onStderr?: (text: string) => void;
 }
 
-export const argvOf = (command: SubprocessOptions['command']): readonly string[] =>
-  typeof command === 'string' ? ['sh', '-c', command] : command;
-
 /** The end of what a command has printed. */
 export interface Printed {
   readonly bytes: Buffer;

@@ -8,9 +8,10 @@ import type { Confine } from '../git/git.ts';
 import { ownGitFolderOf } from '../git/own-git-folder.ts';
 import type { Repository } from '../git/repository.ts';
 import type { Worktree } from '../git/worktree.ts';
+import type { CommandSandbox, SandboxedFlag, Started } from '../drivers/driver.ts';
 import { runBounded } from '../process/bounded-run.ts';
 import { exitText } from '../process/exit-error.ts';
-import { argvOf, type SubprocessOptions, type SubprocessResult } from '../process/subprocess.ts';
+import type { SubprocessOptions, SubprocessResult } from '../process/subprocess.ts';
 import { removeFolder } from '../process/untrusted-files.ts';
 import { SetupError } from '../setup-error.ts';
 import { type GitShare, gitShareOf } from './git-share.ts';
@@ -34,16 +35,6 @@ export interface SandboxOptions {
   readonly confinesTool: boolean;
   /** The files and folders with the user's tokens. They are hidden wherever they lie. */
   readonly secrets?: readonly string[];
-}
-
-type SandboxedFlag = 'setup' | 'check' | 'exec';
-type Started = Pick<SubprocessOptions, 'command' | 'env'>;
-
-export interface CommandSandbox {
-  /** Returns the private home, and creates it if it is missing. */
-  openHome(): Promise<string>;
-  /** Turns a command with all its variables into the process to start. No other command may run in the worktree. */
-  confine(flag: SandboxedFlag, command: SubprocessOptions['command'], env: Environment): Promise<Started>;
 }
 
 export interface ToolConfinement extends CommandSandbox {
@@ -84,6 +75,8 @@ const real = (paths: readonly (string | undefined)[]): string[] =>
 const rulesOf = (access: PathRule['access'], paths: readonly string[]): PathRule[] => paths.map((path) => ({ path, access }));
 const only = (env: Environment, isWanted: (name: string) => boolean): Environment =>
   Object.fromEntries(Object.entries(env).filter(([name]) => isWanted(name)));
+const argvOf = (command: SubprocessOptions['command']): readonly string[] =>
+  typeof command === 'string' ? ['sh', '-c', command] : command;
 /** A relative entry would find a program of the worktree. */
 const searchPathOf = (env: Environment): string[] => (env['PATH'] ?? '').split(':').filter(isAbsolute);
 

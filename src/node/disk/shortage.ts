@@ -1,5 +1,6 @@
 import { failure, type Failure } from '../../core/errors.ts';
 import { needsNoRoom } from '../../core/permit.ts';
+import { shortageLevels } from '../../replica/disk-room.ts';
 import { type Command, growthOf } from '../../state/commands.ts';
 
 export interface ShortageParts {
@@ -80,14 +81,14 @@ export class Shortage {
         `the store of ${this.#parts.name} is damaged, so it takes no new keys and tasks: see \`quorate doctor\``,
       );
     if (command.op === 'PutKey' && needsNoRoom(command.key)) return undefined;
-    const least = growth === 'data' ? 1 : 2;
+    const least = growth === 'data' ? shortageLevels.noNewData : shortageLevels.noResults;
     const why = this.shortage >= least ? this.detail : this.memoryShortage >= least ? this.memoryDetail : undefined;
     if (this.#parts.clusterShortage() >= least) return failure('overloaded', why ?? othersShort);
     // Clients follow the leader, and leave it for this code: otherwise one short disk would end all their writes.
     return why === undefined ? undefined : failure('unavailable', `${why}; other nodes still take them`);
   }
 
-  /** 1 if the disk has no space for new data, 2 if it has none for results of tasks either; otherwise 0. */
+  /** The level of the disk's shortage, of `shortageLevels`. */
   get shortage(): number {
     return shortageOf(this.#space);
   }
@@ -112,8 +113,10 @@ export class Shortage {
   }
 }
 
-const shortageOf = ({ freeBytes: free, neededBytes: needed }: HeapStatus | DiskStatus): number =>
-  Number(free < needed) + Number(free < needed / 2);
+function shortageOf({ freeBytes, neededBytes }: HeapStatus | DiskStatus): number {
+  if (freeBytes < neededBytes / 2) return shortageLevels.noResults;
+  return freeBytes < neededBytes ? shortageLevels.noNewData : shortageLevels.none;
+}
 
 const othersShort = 'other nodes have no disk space or memory for new keys and tasks: their `/readyz?verbose` says what is full';
 

@@ -12,6 +12,7 @@ import { indexOfFence } from '../../tasks/task.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
+import { shortageLevels } from '../disk-room.ts';
 import type { Pipeline } from '../requests/pipeline.ts';
 import { isChanging, type Questions } from '../requests/questions.ts';
 import type { Reads } from '../requests/reads.ts';
@@ -309,7 +310,8 @@ export class Leader {
     const { applier, room } = this.#context;
     if (this.#duty !== 'working' || this.#upgrade.isRaising || !this.#dispatch.needsSchedule(applier.state)) return;
     // Without room for results, attempts would only lengthen the histories of their tasks.
-    const propose = (command: Command) => (command.op === 'AssignTasks' && room.ofCluster === 2 ? undefined : this.#propose(command));
+    const propose = (command: Command) =>
+      command.op === 'AssignTasks' && room.ofCluster === shortageLevels.noResults ? undefined : this.#propose(command);
     const ts = this.#parts.pipeline.now();
     this.#dispatch.schedule(applier.state, ts, nowMs, propose);
     const refillMs = this.memory.takeRefillTs() - ts;
@@ -349,7 +351,7 @@ export class Leader {
     this.#keyTimers.patrol(nowMs, this.#propose);
     this.#ticketTimers.patrol(nowMs, this.#propose);
     // Like a client's tasks, those of schedules have to wait while there is no room.
-    if (this.#context.room.ofCluster === 0) this.#timetable.patrol(state.schedules.values(), ts, this.#propose);
+    if (this.#context.room.ofCluster === shortageLevels.none) this.#timetable.patrol(state.schedules.values(), ts, this.#propose);
     this.#membership.patrol(state.members, nowMs);
     this.#roles.patrol(nowMs);
     this.#upgrade.patrol(nowMs);

@@ -12,6 +12,7 @@ import { commandChecksum, encodeEntry, encodeSessionCommand, refusalOfEncoded } 
 import { maxEntryBytes } from '../../wire/limits.ts';
 import { maxRelayedBytes } from '../../wire/partition.ts';
 import type { Context } from '../context.ts';
+import { shortageLevels } from '../disk-room.ts';
 import { isTooEarly, mayForward, withoutEvicted } from '../senders.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
 import { TransientMap } from '../../core/transient-map.ts';
@@ -238,7 +239,7 @@ export class Pipeline implements Proposer {
     // A new leader first forgets the nodes that were removed (`Membership.begin`).
     if (sent.op === 'JoinMember' && !leader.isServing) return false;
     // Honest nodes refuse these themselves, and the first half of the reserve is for those on their way.
-    if (this.#context.room.ofCluster === 2 && this.#context.refusalOf?.(sent) !== undefined) return false;
+    if (this.#context.room.ofCluster === shortageLevels.noResults && this.#context.refusalOf?.(sent) !== undefined) return false;
     const isOpening = sent.op === 'OpenSession' && !sessions.knows(sent.nonce, by);
     if (isOpening) budgets.charge(prices.opening);
     if (isOpening && !this.#openings.serve(from, 1, () => {})) return false;

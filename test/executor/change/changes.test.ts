@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { createWorker } from '../../../src/client/index.ts';
 import { changeSchema } from '../../../src/contract/change.ts';
 import { shellDriver } from '../../../src/executor/drivers/shell.ts';
-import { createExecutor } from '../../../src/executor/executor.ts';
+import { createChangeExecutor } from '../../../src/executor/change-executor.ts';
 import { startOf } from '../../../src/executor/process/process-list.ts';
 import { run } from '../../support/processes/run.ts';
 import { json, until } from '../../support/polling.ts';
@@ -319,7 +319,13 @@ describe('agent run --worktree @slow', function () {
 
   it('stops before the timeout of an attempt, and leaves its diff', async () => {
     const command = '[ $QUORATE_ATTEMPT = 1 ] || sleep 600; echo 2 > price.txt; false';
-    const handler = await createExecutor({ client, driver: shellDriver({ command }), folder: shop.first, worktree: {}, env: shop.env });
+    const handler = await createChangeExecutor({
+      client,
+      driver: shellDriver({ command }),
+      folder: shop.first,
+      worktree: {},
+      env: shop.env,
+    });
     const worker = createWorker({ client, agent: { id: 'a', capabilities: [] } });
     // Only the handler's time is short, so the cluster waits for the diff however slow this machine is.
     worker.onTask('fix', (task, context) => {

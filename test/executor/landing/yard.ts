@@ -13,7 +13,7 @@ import { changeAnswer, openChangesAnswer } from '../../../src/contract/reviews.t
 import { landingType } from '../../../src/core/landing.ts';
 import { resolutionOf } from '../../../src/executor/change/resolution.ts';
 import { shellDriver } from '../../../src/executor/drivers/shell.ts';
-import { createExecutor } from '../../../src/executor/executor.ts';
+import { createChangeExecutor } from '../../../src/executor/change-executor.ts';
 import { Git } from '../../../src/executor/git/git.ts';
 import { openRepository } from '../../../src/executor/git/open-repository.ts';
 import type { Repository } from '../../../src/executor/git/repository.ts';
@@ -130,7 +130,7 @@ export class Yard {
     const driver = shellDriver({ command: 'false' });
     const lines: string[] = [];
     const log = (line: string) => void lines.push(line);
-    const executor = await createExecutor({ client, driver, folder: shop.first, env: shop.env, log, worktree: { push, check } });
+    const executor = await createChangeExecutor({ client, driver, folder: shop.first, env: shop.env, log, worktree: { push, check } });
     // A fetch fails while git adds the worktree of this first check.
     await until('the check of the base', () => lines.find((line) => line.includes('passes --check')));
     const lander = createWorker({
