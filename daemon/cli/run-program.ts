@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import { afterAwake } from '../../src/core/awake-timer.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { backgroundTime } from '../../src/core/system-time.ts';
-import { factsOf } from '../../src/executor/process/process-list.ts';
+import { factsOf } from '../../src/process/process-list.ts';
 import type { Context } from './context.ts';
 import { exitCodes, interrupted, usageError } from './errors.ts';
 import { limitOwnLog } from './log-limit.ts';

@@ -5,7 +5,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
 import { messageOf } from '../../src/core/errors.ts';
 import { counted } from '../../src/core/words.ts';
-import { factsOf, holdsFiles, isOfThisBoot, signalIfThere } from '../../src/executor/process/process-list.ts';
+import { factsOf, holdsFiles, isOfThisBoot, signalIfThere } from '../../src/process/process-list.ts';
 import type { Genesis } from '../../src/index.ts';
 import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layout.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';

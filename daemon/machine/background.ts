@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import * as z from 'zod';
 import { defined } from '../../src/core/assert.ts';
 import type { Environment } from '../../src/core/environment.ts';
-import { holdsFiles, signalIfThere, startOf, stillRuns } from '../../src/executor/process/process-list.ts';
+import { holdsFiles, signalIfThere, startOf, stillRuns } from '../../src/process/process-list.ts';
 import { interrupted } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { limitLog, logVariable } from '../cli/log-limit.ts';

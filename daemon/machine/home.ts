@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { machineKinds } from '../../src/contract/requests/machines.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import { messageOf } from '../../src/core/errors.ts';
-import { withFolderLock } from '../../src/executor/process/folder-lock.ts';
+import { withFolderLock } from '../../src/process/folder-lock.ts';
 import { readIfThere, syncPath, writeDurably } from '../../src/storage/files.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';

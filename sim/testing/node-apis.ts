@@ -1,4 +1,4 @@
-import { changeOfRow } from '../../src/api/changes/change-views.ts';
+import { changeOfRow } from '../../src/api/coding/changes/change-views.ts';
 import { batchRoutes } from '../../src/api/routes/batches.ts';
 import { followRoute } from '../../src/api/routes/follow.ts';
 import { groupRoutes } from '../../src/api/routes/groups.ts';

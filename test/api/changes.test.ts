@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import { checkVoting } from '../../src/executor/change/approval.ts';
+import { checkVoting } from '../../src/coding/change/approval.ts';
 import { createClient, createWorker, FatalTaskError, type QuorateClient, type Worker } from '../../src/client/index.ts';
-import type { ChangeAnswer } from '../../src/contract/reviews.ts';
+import type { ChangeAnswer } from '../../src/contract/coding/reviews.ts';
 import { taskId } from '../../src/core/ids.ts';
 import { namedAgentOf } from '../../src/tasks/task.ts';
 import { runWith } from '../support/processes/run.ts';

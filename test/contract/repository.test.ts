@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { familyIdOf, familyOf, idInFamily, isSamePlace, mayBeSame } from '../../src/contract/repository.ts';
+import { familyIdOf, familyOf, idInFamily, isSamePlace, mayBeSame } from '../../src/contract/coding/repository.ts';
 
 const idOf = (name: string) => idInFamily(familyIdOf('a'.repeat(40), name), name);
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 import { expect } from 'chai';
-import type * as Outbound from '../../src/executor/network/outbound-fetch.ts';
+import type * as Outbound from '../../src/executor/outbound-fetch.ts';
 import type * as Choice from '../../src/network/proxy-choice.ts';
 import { expectStated, judged } from './judged.ts';
 

@@ -5,8 +5,8 @@
 set -e
 rm -rf dist/bundle dist/metafiles
 esbuild daemon/main.ts daemon/launch.ts daemon/bench/gossip-hosts.ts daemon/bench/idle-agents.ts \
-  daemon/bench/queue-worker.ts daemon/node/faults/reviver.ts src/executor/process/reaper.ts \
-  src/executor/process/deadline-keeper.ts \
+  daemon/bench/queue-worker.ts daemon/node/faults/reviver.ts src/process/reaper.ts \
+  src/process/deadline-keeper.ts \
   --bundle --splitting --format=esm --platform=node --target=node26 \
   --external:level --external:msgpackr \
   --minify-syntax --minify-whitespace --line-limit=200 \

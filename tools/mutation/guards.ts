@@ -78,7 +78,7 @@ function isNoticed([, file, text, replacement, plot]: Guard): boolean {
   // Mocha loads tests with `require`, which calls no hook. It then finds the edited module in the cache.
   const register = `import { register } from 'node:module'; register(${JSON.stringify(asModule(hook))}); await import('${url.href}');`;
   const mocha = fileURLToPath(import.meta.resolve('mocha/bin/mocha.js'));
-  const test = fileURLToPath(new URL('../../test/executor/landing/properties.test.js', import.meta.url));
+  const test = fileURLToPath(new URL('../../test/coding/landing/properties.test.js', import.meta.url));
   const flags = ['--no-config', '--exit', '--bail', '--timeout', '600000', '--reporter', 'json', '--grep', plot];
   const { stdout } = spawnSync(process.execPath, ['--import', asModule(register), mocha, ...flags, test], { encoding: 'utf8' });
   const { failures } = JSON.parse(stdout) as { failures: { err: { name?: string; message: string; stack: string } }[] };

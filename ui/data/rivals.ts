@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import type { OpenChange } from '../../src/contract/reviews.ts';
+import type { OpenChange } from '../../src/contract/coding/reviews.ts';
 import { conflictingPaths, type Footprint, footprintOf } from './conflicts.ts';
 import { useRead } from './reading.ts';
 import { getFile, unlessMissing } from './request.ts';

@@ -1,4 +1,4 @@
-import type { OpenChange } from '../../src/contract/reviews.ts';
+import type { OpenChange } from '../../src/contract/coding/reviews.ts';
 import type { Gaps, Task } from '../data/answers.ts';
 import { pagedIn } from '../data/paging.ts';
 import { linkTo, place } from '../data/place.ts';

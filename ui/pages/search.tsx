@@ -1,4 +1,4 @@
-import type { OpenChange } from '../../src/contract/reviews.ts';
+import type { OpenChange } from '../../src/contract/coding/reviews.ts';
 import { searchFor } from '../../src/core/search.ts';
 import { isTag } from '../../src/state/input-rules.ts';
 import type { Agent, Batch, Key, Page, Queue, Schedule, Status, Vote } from '../data/answers.ts';

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
-import { hasEndedUnconfirmed } from '../../src/contract/landing-end.ts';
-import type { LandingItem } from '../../src/contract/landing.ts';
-import type { OpenChange } from '../../src/contract/reviews.ts';
+import { hasEndedUnconfirmed } from '../../src/contract/coding/landing-end.ts';
+import type { LandingItem } from '../../src/contract/coding/landing.ts';
+import type { OpenChange } from '../../src/contract/coding/reviews.ts';
 import type { Task } from '../data/answers.ts';
 import { canRetry } from '../data/changes.ts';
 import { linkTo, linkWith } from '../data/place.ts';

@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import { lenient } from '../../../src/contract/lenient.ts';
-import { changeAnswer } from '../../../src/contract/reviews.ts';
-import { type CheckedChange, checkOutcomeOf } from '../../../src/core/check-outcome.ts';
+import { changeAnswer } from '../../../src/contract/coding/reviews.ts';
+import { type CheckedChange, checkOutcomeOf } from '../../../src/contract/coding/check-outcome.ts';
 import { counted } from '../../../src/core/words.ts';
 
 export const shownChangeSchema = lenient(changeAnswer);

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { changeDefaults, type ChangeOptions } from '../../../src/executor/change/options.ts';
-import { forgeKinds, type ForgeOptions } from '../../../src/executor/forge/open-forge.ts';
+import { changeDefaults, type ChangeOptions } from '../../../src/coding/change/options.ts';
+import { forgeKinds, type ForgeOptions } from '../../../src/coding/forge/open-forge.ts';
 import { durationFrom } from '../../cli/arguments.ts';
 import { usageError } from '../../cli/errors.ts';
 

@@ -7,7 +7,7 @@ import { contextsPath } from '../../../src/client/contexts/contexts-file.ts';
 import { voterMemoryOf } from '../../../src/client/contexts/voters-file.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 import { messageOf } from '../../../src/core/errors.ts';
-import { temporaryPath } from '../../../src/executor/process/temporary-files.ts';
+import { temporaryPath } from '../../../src/process/temporary-files.ts';
 import { commandTokenId, isOperatorToken, type Scope } from '../../../src/state/tokens.ts';
 import { readIfThere, writeDurably } from '../../../src/storage/files.ts';
 import { ApiError, Http } from '../../cli/http.ts';

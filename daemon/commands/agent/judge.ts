@@ -5,8 +5,8 @@ import { BoundedMap } from '../../../src/core/bounded-map.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 import { messageOf } from '../../../src/core/errors.ts';
 import { ApiError, type Http } from '../../cli/http.ts';
-import { leakText, type SecretValues } from '../../../src/executor/process/secret-values.ts';
-import { Subprocess } from '../../../src/executor/process/subprocess.ts';
+import { leakText, type SecretValues } from '../../../src/process/secret-values.ts';
+import { Subprocess } from '../../../src/process/subprocess.ts';
 
 export interface JudgeOptions {
   /** Shell command for each vote. */

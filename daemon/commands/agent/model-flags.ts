@@ -5,8 +5,8 @@ import { modelCapability } from '../../../src/core/instructions.ts';
 import { isObject } from '../../../src/core/object-of.ts';
 import { jsonIn } from '../../../src/core/parse-json.ts';
 import type { Driver } from '../../../src/executor/drivers/driver.ts';
-import type { Prices } from '../../../src/executor/model/bill.ts';
-import { ModelDriver } from '../../../src/executor/model/model-driver.ts';
+import type { Prices } from '../../../src/models/bill.ts';
+import { ModelDriver } from '../../../src/models/model-driver.ts';
 import { isTag } from '../../../src/state/input-rules.ts';
 import { usageError } from '../../cli/errors.ts';
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { hasEndedUnconfirmed, isFinal } from '../../../src/contract/landing-end.ts';
-import { landingAnswer, type LandingItem, type startedLandingAnswer } from '../../../src/contract/landing.ts';
+import { hasEndedUnconfirmed, isFinal } from '../../../src/contract/coding/landing-end.ts';
+import { landingAnswer, type LandingItem, type startedLandingAnswer } from '../../../src/contract/coding/landing.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { lookupsMs } from '../../../src/core/landing.ts';
 import { isTerminal, taskStates } from '../../../src/tasks/task.ts';

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import * as z from 'zod';
-import { isFinal } from '../../../src/contract/landing-end.ts';
-import { pruningAnswer, startedLandingAnswer } from '../../../src/contract/landing.ts';
+import { isFinal } from '../../../src/contract/coding/landing-end.ts';
+import { pruningAnswer, startedLandingAnswer } from '../../../src/contract/coding/landing.ts';
 import { lookupsMs } from '../../../src/core/landing.ts';
 import { isFailure, taskStates } from '../../../src/tasks/task.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';

@@ -1,6 +1,6 @@
 import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { stillRuns } from '../../../src/executor/process/process-list.ts';
+import { stillRuns } from '../../../src/process/process-list.ts';
 import type { McpIdentity } from '../../../src/mcp/tool.ts';
 import { nameFrom } from '../../../src/mcp/tools/agents.ts';
 

@@ -1,5 +1,5 @@
 import type { Environment } from '../../../src/core/environment.ts';
-import { factsOf } from '../../../src/executor/process/process-list.ts';
+import { factsOf } from '../../../src/process/process-list.ts';
 
 /**
  * True if the Claude Code that runs this hook has one prompt to answer, as `claude -p` and a preset do. It then waits

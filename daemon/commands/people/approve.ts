@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { changeSchema } from '../../../src/contract/change.ts';
+import { changeSchema } from '../../../src/contract/coding/change.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { submittedSchema, taskSchema, taskPath } from '../../cli/answers/tasks.ts';
 import { durationFrom } from '../../cli/arguments.ts';

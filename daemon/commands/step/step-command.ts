@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { codeOf } from '../../../src/core/errors.ts';
 import { stepLimits } from '../../../src/core/steps.ts';
-import { listProcesses } from '../../../src/executor/process/process-list.ts';
-import { timeLimits } from '../../../src/executor/process/time-limits.ts';
+import { listProcesses } from '../../../src/process/process-list.ts';
+import { timeLimits } from '../../../src/process/time-limits.ts';
 import { durationText } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { noteTo } from '../../cli/output.ts';

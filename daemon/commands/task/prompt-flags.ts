@@ -74,7 +74,7 @@ async function schemaIn(argument: string, reader: Reader): Promise<object> {
   const inner = isObject(given['schema']) ? given['schema'] : given;
   // Without a type, any text or number would pass a schema that has only properties.
   const schema = 'properties' in inner ? { type: 'object', ...inner } : inner;
-  const { loadCheck } = await import('../../../src/executor/answers/checked-answer.ts');
+  const { loadCheck } = await import('../../../src/executor/checked-answer.ts');
   await loadCheck(schema).catch((error: unknown) => {
     throw usageError(messageOf(error), next);
   });

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { holdsFiles } from '../../../src/executor/process/process-list.ts';
+import { holdsFiles } from '../../../src/process/process-list.ts';
 import { checkFree } from '../addresses.ts';
 import type { Revival } from './process-faults.ts';
 

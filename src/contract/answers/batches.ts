@@ -3,7 +3,7 @@ import { batchStates } from '../../tasks/batches.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { exactCells } from '../exact-cells.ts';
 import { gapsAnswer } from '../history.ts';
-import { changeSummary } from '../reviews.ts';
+import { changeSummary } from '../coding/reviews.ts';
 import { sourceAnswer } from '../source.ts';
 import { instructionFields } from './instructions.ts';
 import { answerParts } from './parts.ts';

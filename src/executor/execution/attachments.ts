@@ -6,9 +6,9 @@ import { messageOf, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { fileBounds } from '../../state/bounds.ts';
 import { refusalOfFile } from '../../state/file-rules.ts';
-import { leakText } from '../process/secret-values.ts';
-import { keptPath, temporaryPath } from '../process/temporary-files.ts';
-import { readUntrusted, removeFolder } from '../process/untrusted-files.ts';
+import { leakText } from '../../process/secret-values.ts';
+import { keptPath, temporaryPath } from '../../process/temporary-files.ts';
+import { readUntrusted, removeFolder } from '../../process/untrusted-files.ts';
 import type { ExecutorHost } from './host.ts';
 
 interface Attacher {

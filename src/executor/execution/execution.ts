@@ -4,7 +4,7 @@ import { keepAllOutput } from '../../client/worker/handler-call.ts';
 import { anySignal } from '../../core/any-signal.ts';
 import type { Environment } from '../../core/environment.ts';
 import { messageOf } from '../../core/errors.ts';
-import { ExitError } from '../process/exit-error.ts';
+import { ExitError } from '../../process/exit-error.ts';
 import { withAttachments } from './attachments.ts';
 import { Checkpoint } from './checkpoint.ts';
 import type { ExecutorHost } from './host.ts';

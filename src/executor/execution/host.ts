@@ -1,8 +1,8 @@
 import { constants } from 'node:os';
 import type { QuorateClient } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
-import type { Exit } from '../process/exit-error.ts';
-import type { SecretValues } from '../process/secret-values.ts';
+import type { Exit } from '../../process/exit-error.ts';
+import type { SecretValues } from '../../process/secret-values.ts';
 import type { ResultRules } from './result.ts';
 
 /** The worker that an executor runs in, as all its executions see it. */

@@ -6,8 +6,8 @@ import { decoded } from '../../core/text-encoding.ts';
 import type { WorkerTask } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
 import { codeOf, messageOf } from '../../core/errors.ts';
-import { temporaryPath } from '../process/temporary-files.ts';
-import { readUntrusted } from '../process/untrusted-files.ts';
+import { temporaryPath } from '../../process/temporary-files.ts';
+import { readUntrusted } from '../../process/untrusted-files.ts';
 import { unavailable } from './unavailable.ts';
 
 /** Time between two looks at the usage of a running command. */

@@ -1,8 +1,8 @@
 import { realSurroundings } from '../../client/surroundings.ts';
 import { pause } from '../../client/timers.ts';
 import { FatalTaskError } from '../../client/worker/handler.ts';
-import type { ProcessFamily } from '../process/process-family.ts';
-import { factsOf } from '../process/process-list.ts';
+import type { ProcessFamily } from '../../process/process-family.ts';
+import { factsOf } from '../../process/process-list.ts';
 
 /** The command line of a named call. A subshell whose script only mentions such a call doesn't match. */
 const stepCommand = /^(?:\S*\/)?(?:env|node|nodejs|npm) .*?\bquorate\S* step ((?:run|sleep|wait|ask|vote|call|spawn|join|on-cancel) \S+)/;

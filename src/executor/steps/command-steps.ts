@@ -9,7 +9,7 @@ import { scheduleOfTask } from '../../state/schedules.ts';
 import type { Checkpoint } from '../execution/checkpoint.ts';
 import { reportable } from '../execution/execution.ts';
 import type { UsageMeter } from '../execution/usage-meter.ts';
-import { leakText, type SecretValues } from '../process/secret-values.ts';
+import { leakText, type SecretValues } from '../../process/secret-values.ts';
 import type { BackgroundSteps } from './background-steps.ts';
 import {
   type ChildBody,

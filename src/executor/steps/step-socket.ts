@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { temporaryPrefix } from '../process/temporary-files.ts';
+import { temporaryPrefix } from '../../process/temporary-files.ts';
 import { StepLink } from './step-link.ts';
 
 /** The path of a socket has at most 103 bytes on macOS, and 107 on Linux. This leaves room for its last two names. */

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { factsOf } from '../../../src/executor/process/process-list.ts';
+import { factsOf } from '../../../src/process/process-list.ts';
 import { until } from '../../support/polling.ts';
 import { executable } from '../../support/processes/executable.ts';
 import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../../src/client/index.ts';
-import { factsOf, listProcesses } from '../../../src/executor/process/process-list.ts';
+import { factsOf, listProcesses } from '../../../src/process/process-list.ts';
 import { Cable } from '../../support/processes/cable.ts';
 import { servedCall, until } from '../../support/polling.ts';
 import { executable } from '../../support/processes/executable.ts';

@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { minPauseMs } from '../../../src/core/awake-timer.ts';
-import { factsOf } from '../../../src/executor/process/process-list.ts';
+import { factsOf } from '../../../src/process/process-list.ts';
 import { until } from '../../support/polling.ts';
 import { executable } from '../../support/processes/executable.ts';
 import { freePorts } from '../../support/processes/ports.ts';

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient, createWorker, type QuorateClient } from '../../../src/client/index.ts';
-import { startOf } from '../../../src/executor/process/process-list.ts';
+import { startOf } from '../../../src/process/process-list.ts';
 import { json, posting, served, until } from '../../support/polling.ts';
 import { executable, inProcess, servedCommand } from '../../support/processes/executable.ts';
 import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import type { Browser } from 'playwright-core';
 import { createClient, createWorker } from '../../../src/client/index.ts';
-import type { ChangeAnswer } from '../../../src/contract/reviews.ts';
+import type { ChangeAnswer } from '../../../src/contract/coding/reviews.ts';
 import { startBrowser } from '../../support/dashboard/browser.ts';
 import { Tab } from '../../support/dashboard/dashboard-tab.ts';
 import { json, post, posting, served, until } from '../../support/polling.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../../src/client/index.ts';
-import { startOf } from '../../../src/executor/process/process-list.ts';
+import { startOf } from '../../../src/process/process-list.ts';
 import { WorkerProcess } from '../../support/coding-tools/worker-process.ts';
 import { type LocalNode, localNode } from '../../support/api/local-node.ts';
 import { run } from '../../support/processes/run.ts';

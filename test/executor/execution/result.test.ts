@@ -1,8 +1,8 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { expect } from 'chai';
 import { resultOfOutput, type ResultRules } from '../../../src/executor/execution/result.ts';
-import { ExitError } from '../../../src/executor/process/exit-error.ts';
-import { Subprocess } from '../../../src/executor/process/subprocess.ts';
+import { ExitError } from '../../../src/process/exit-error.ts';
+import { Subprocess } from '../../../src/process/subprocess.ts';
 import { maxResultLength } from '../../../src/state/bounds.ts';
 
 const of = (output: string | Buffer, rules: Partial<ResultRules> = {}) =>

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
-import type { ChatMessage } from '../../../src/executor/model/chat-request.ts';
+import type { ChatMessage } from '../../../src/models/chat-request.ts';
 
 export interface ModelCall {
   readonly path: string | undefined;

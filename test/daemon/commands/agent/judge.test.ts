@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ApiError } from '../../../../daemon/cli/http.ts';
 import { Judge } from '../../../../daemon/commands/agent/judge.ts';
-import { SecretValues } from '../../../../src/executor/process/secret-values.ts';
+import { SecretValues } from '../../../../src/process/secret-values.ts';
 
 /** How often a judge takes up a vote that two heartbeats ask about, if its node refuses the ballot. */
 async function timesJudged(kind: string, refusal: ApiError): Promise<number> {
