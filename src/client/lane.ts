@@ -1,7 +1,7 @@
 import type { Timers } from '../core/clock.ts';
 import { limit } from './timers.ts';
 
-/** Lets so many requests run at once, because each takes a connection. The others wait for their turn, in order. */
+/** Limits concurrent requests to `max`, because each takes a connection. The other requests wait in order. */
 export class Lane {
   readonly #timers: Timers;
   readonly #max: number;

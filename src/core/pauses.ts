@@ -1,6 +1,6 @@
 import type { NodeId } from './ids.ts';
 
-/** Lets each node do something again and again, after pauses that double. */
+/** Exponential backoff for each node: a node may repeat an action only after a pause, which doubles each time. */
 export class Pauses {
   readonly #firstMs: number;
   readonly #longestMs: number;

@@ -8,7 +8,7 @@ interface Errand {
   readonly askedMs: number;
 }
 
-/** Limit of open errands. Beyond it the oldest is dropped, which costs its asker one indirect probe of three. */
+/** Limit of open probes. Beyond it the oldest is dropped, which costs its asker one indirect probe of three. */
 const maxErrands = 1024;
 /**
  * Probes of one node for one asker in a second. This node pays for them from its budget there, so without a limit a
@@ -39,14 +39,14 @@ export class Errands {
     this.#open.set(nonce, errand);
   }
 
-  /** Removes and returns the errand that this answer completes. */
+  /** Removes and returns the probe that this answer completes. */
   take(nonce: number): Errand | undefined {
     const errand = this.#open.get(nonce);
     this.#open.delete(nonce);
     return errand;
   }
 
-  /** Removes and returns the unanswered errands from `untilMs` or earlier. */
+  /** Removes and returns the unanswered probes from `untilMs` or earlier. */
   takeOld(untilMs: number): readonly Errand[] {
     const old: Errand[] = [];
     for (const [nonce, errand] of this.#open) {

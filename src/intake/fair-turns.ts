@@ -61,7 +61,10 @@ export class FairTurns {
   }
 }
 
-/** A class, because each stream has four, and closures would take much more memory. */
+/**
+ * One stream's access to the turns of its client. It is a class because each stream has four of them, and closures
+ * would take much more memory.
+ */
 class TurnsOfClient implements ClientTurns {
   readonly #all: FairTurns;
   readonly #client: string;

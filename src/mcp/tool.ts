@@ -7,7 +7,7 @@ import type { AgentStanding, Me } from './standing.ts';
 /** The body of `PUT /v1/agents/{id}`. */
 export type McpRegistration = Readonly<Record<string, unknown>>;
 
-/** The way in which a door knows its callers: by a handle in each call over HTTP, and by its process in the bridge. */
+/** How an MCP server identifies its callers: by a handle in each call over HTTP, and by its process in the bridge. */
 export interface McpIdentity {
   /** True if the tools take the argument `me`. */
   readonly usesHandles: boolean;

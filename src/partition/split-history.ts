@@ -57,7 +57,7 @@ interface SplitView {
   isOneWay: boolean;
 }
 
-/** The splits that a node has seen, the newest last. A loss of links that ends before its class is stable is none. */
+/** The splits that a node has seen, the newest last. A loss of links counts only once its class is stable. */
 export class SplitHistory {
   readonly #boot: number;
   readonly #splits: Split[] = [];

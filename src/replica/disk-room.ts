@@ -19,8 +19,8 @@ interface DiskRoomParts extends Pick<ReplicaPorts, 'clock' | 'diskShortage' | 'm
 }
 
 /**
- * Whether a majority of the voters has disk space and memory for new data. Each node stores what clients write at any
- * node. So clients of a node with a large disk could fill the others until they stop.
+ * Tells whether a majority of the voters has disk space and memory for new data. Every node stores all writes. Without
+ * this check, the clients of a node with a large disk could fill the other nodes until they stop.
  */
 export class DiskRoom {
   readonly #parts: DiskRoomParts;

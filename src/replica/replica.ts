@@ -252,7 +252,7 @@ export class Replica {
     return this.snapshots.isInstalling;
   }
 
-  /** The time until a part needs a tick, apart from the patrols. */
+  /** The time until a part needs a tick, apart from maintenance. */
   get restMs(): number {
     const { turns, clock } = this.#context;
     const isBusy = turns.isSaving || !this.#applier.isUpToDate || this.isInstalling || this.#pipeline.size > 0;

@@ -47,7 +47,7 @@ export const upgradeNeeded = (op: string, needed: number, version: number): Fail
     { needed, version },
   );
 
-/** A state of a later release, which is sound. */
+/** Thrown for a state that is intact, but was written by a later release. */
 export class LaterState extends RangeError {}
 
 /**

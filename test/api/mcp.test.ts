@@ -223,7 +223,8 @@ describe('api: MCP', () => {
     });
 
     it('is open to all again when the agent to which it was handed leaves without taking it', async () => {
-      const [giver] = [await able('left-1', 'left'), await able('left-2', 'left')];
+      const giver = await able('left-1', 'left');
+      await able('left-2', 'left');
       await submit('left', { id: 'left' });
       await giver('take_work');
       await giver('finish', { work: 'left', outcome: 'hand_over', to: 'left-2' });
@@ -438,7 +439,8 @@ describe('api: MCP', () => {
     });
 
     it('ends for work behind much that is for others, and not for work that was handed to another', async () => {
-      const [giver] = [await able('q-giver', 'q'), await able('q-heir', 'q')];
+      const giver = await able('q-giver', 'q');
+      await able('q-heir', 'q');
       await submit('q', { id: 'q1' });
       await giver('take_work');
       await giver('finish', { work: 'q1', outcome: 'hand_over', to: 'q-heir' });

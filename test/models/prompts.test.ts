@@ -23,7 +23,7 @@ describe('model: prompts and fields', () => {
   it('gives a Python handler the same prompt @slow', () => {
     const claim = '{"taskId":"t","fence":1,"attempt":1,"leaseMs":1,"prompt":t,"payload":p}';
     const script = `import json,sys,quorate; print(json.dumps([quorate.Context(${claim},1)._task.prompt for t,p,_ in json.load(sys.stdin.buffer)]))`;
-    const options = { cwd: new URL('../../../../sdk', import.meta.url), input: JSON.stringify(renderings) };
+    const options = { cwd: new URL('../../../sdk', import.meta.url), input: JSON.stringify(renderings) };
 
     const printed = execFileSync(process.env['PYTHON'] ?? 'python3', ['-B', '-c', script], options);
 

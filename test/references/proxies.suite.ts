@@ -6,7 +6,7 @@ import type * as Outbound from '../../src/executor/outbound-fetch.ts';
 import type * as Choice from '../../src/network/proxy-choice.ts';
 import { expectStated, judged } from './judged.ts';
 
-const { outboundFetch } = await judged<typeof Outbound>('src/executor/network/outbound-fetch');
+const { outboundFetch } = await judged<typeof Outbound>('src/executor/outbound-fetch');
 const { proxyFor } = await judged<typeof Choice>('src/network/proxy-choice');
 
 type Variables = Readonly<Record<string, string>>;

@@ -90,7 +90,8 @@ describe('tasks: decisions that the log carries out', () => {
 
   it('remembers so many; what is as old as one that was forgotten is refused, in its epoch', () => {
     const log = new GuardedLog({ maxDecisions: 2 });
-    const [first, ...rest] = [approved(), approved(), approved()];
+    const first = approved();
+    const rest = [approved(), approved()];
     for (const command of [first, ...rest]) if (command !== undefined) log.enact(command);
     const older = approved({ proposerSeq: 0 });
 

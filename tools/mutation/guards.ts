@@ -8,9 +8,9 @@ import { fileURLToPath } from 'node:url';
 /** `plot` has words of the world that notices the loss. It only saves time. */
 type Guard = readonly [name: string, file: string, text: string, replacement: string, plot: string];
 
-const shown = 'executor/landing/shown-change';
-const gate = 'executor/landing/gate';
-const presence = 'executor/landing/presence';
+const shown = 'coding/landing/shown-change';
+const gate = 'coding/landing/gate';
+const presence = 'coding/landing/presence';
 const holder = 'api/landings/holder';
 
 const guards: readonly Guard[] = [
@@ -27,14 +27,14 @@ const guards: readonly Guard[] = [
   ['the approval is asked for before the push', gate, 'await this.#link.confirmed(item)', 'item', 'during the check'],
   [
     'the check decides',
-    'executor/landing/merge-queue',
+    'coding/landing/merge-queue',
     'await repeatedCheck(parts, execution, candidate.commit, tip)',
     '{}',
     'fails the check',
   ],
   [
     'a push expects the tip',
-    'executor/git/remote',
+    'coding/git/remote',
     'this.push(commit, ref, `--force',
     'this.push(commit, ref) ?? (`--force',
     'before a push',
@@ -44,18 +44,18 @@ const guards: readonly Guard[] = [
   ['a revert is noticed', presence, 'await isUndone(repository, change, commit, tip)', 'false', 'its pruning'],
   [
     'notes are reconciled at the end',
-    'executor/landing/landing-task',
+    'coding/landing/landing-task',
     'const items = await reconciler.run(',
     'const items = (',
     'between two',
   ],
-  ['a push without a note is looked for', 'executor/landing/note-reconciler', 'item.mayBePushed === true', 'false', 'just after the push'],
-  ["Quorate's branch loses dropped commits", 'executor/landing/own-target', 'landed.length < ahead.length', 'false', 'person drops'],
-  ['a dropped change returns as a copy', 'executor/landing/merge-queue', 'await target.takes(change.commit)', 'true', 'person drops'],
-  ['a join passes the check', 'executor/landing/own-target', 'await this.#check(commit, users)', 'undefined', 'removes what'],
-  ['a landing fails on a red join', 'executor/landing/landing-task', 'target.refusal !== undefined', 'false', 'removes what'],
-  ['dropped edits are noticed', 'executor/change/resolution', 'dropped.length || undefined', 'undefined', 'take sides'],
-  ['text is shown as text', 'executor/git/diff', 'await hiddenTextIn(git, sections)', '[]', 'forged files'],
+  ['a push without a note is looked for', 'coding/landing/note-reconciler', 'item.mayBePushed === true', 'false', 'just after the push'],
+  ["Quorate's branch loses dropped commits", 'coding/landing/own-target', 'landed.length < ahead.length', 'false', 'person drops'],
+  ['a dropped change returns as a copy', 'coding/landing/merge-queue', 'await target.takes(change.commit)', 'true', 'person drops'],
+  ['a join passes the check', 'coding/landing/own-target', 'await this.#check(commit, users)', 'undefined', 'removes what'],
+  ['a landing fails on a red join', 'coding/landing/landing-task', 'target.refusal !== undefined', 'false', 'removes what'],
+  ['dropped edits are noticed', 'coding/change/resolution', 'dropped.length || undefined', 'undefined', 'take sides'],
+  ['text is shown as text', 'coding/git/diff', 'await hiddenTextIn(git, sections)', '[]', 'forged files'],
   ['an empty change passes its predecessors on', 'api/landings/items', 'predecessors.add(earlier)', '', 'an empty one'],
   ['a holder names only a branch', holder, '!isBranchName(ownBranch)', 'false', 'an empty one'],
   ['a repeated landing asks a worker', 'api/landings/starting', '!isRepeat ||', '!isRepeat || false &&', 'its pruning'],

@@ -3,7 +3,7 @@ import type { ViewOf } from '../../contract/view.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
 import type { NodeService } from '../../node/service.ts';
 
-/** The version of A2A that this door speaks. */
+/** The version of A2A that this endpoint speaks. */
 export const a2aVersion = '1.0';
 
 /** Limit of the skills on the card, which anyone may ask for. */

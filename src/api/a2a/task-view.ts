@@ -4,7 +4,7 @@ import type { Task, TaskState } from '../../tasks/task.ts';
 import { shownJson } from '../text.ts';
 import { dateOf } from '../views.ts';
 
-/** Marks the tasks of this door. Rules can route by it. */
+/** Marks the tasks that were submitted over A2A. Rules can route by it. */
 export const doorLabel = { door: 'a2a' };
 
 export const isOfDoor = (task: Task): boolean => task.extras?.labels?.['door'] === doorLabel.door;

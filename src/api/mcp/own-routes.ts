@@ -15,7 +15,7 @@ import { eventTurns } from '../../intake/stream-room.ts';
 
 const problemSchema = z.looseObject({ code: z.string(), detail: z.string() });
 
-/** A node's routes, for requests that a client makes from within another one. Each is admitted by that one's token. */
+/** Calls a node's own routes from within a client's request. Each inner request has the outer request's token. */
 export class OwnRoutes {
   readonly #node: NodeService;
   readonly #access: Access;

@@ -168,7 +168,7 @@ function pausableOf(socket: Socket & { readonly _handle?: Handle | null }): Paus
 /** Approximate time that Node takes for a piece. */
 const pieceMs = 0.004;
 
-/** Limits what the pieces of all connections of a server cost. */
+/** Limits the time and memory that tiny packets and chunks cost, over all connections of a server. */
 export class Pieces {
   readonly #pools: Readonly<Record<'own' | 'shared', ChunkPool>>;
   readonly #room: Room<string>;

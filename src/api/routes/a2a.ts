@@ -15,7 +15,7 @@ const rpcRequest = z.object({ jsonrpc: z.literal('2.0'), id: rpcId, method: z.st
 /** Failures that lie in the parameters. All others keep their HTTP status, so that clients know when to retry. */
 const ofParams: readonly FailureCode[] = ['invalid_argument', 'too_large', 'id_conflict', 'idempotency_conflict'];
 
-/** The door for clients of the Agent2Agent protocol (docs/guide/ai-agents.md#a2a). */
+/** The endpoint for clients of the Agent2Agent protocol (docs/guide/ai-agents.md#a2a). */
 export const a2aRoutes = (node: NodeService, asksTokens: boolean): Route[] => [
   route({
     method: 'GET',

@@ -6,7 +6,10 @@ import { WebSocketFrames } from './websocket-frames.ts';
 /** A fragment that `ws` has copied keeps a whole slab of Node's pool of buffers in memory. */
 const fragmentBytes = 8192;
 
-/** Counts a stream's messages from their first byte. Neither large ones nor tiny pieces may fill the memory. */
+/**
+ * Charges a stream's incoming messages to the memory limit, from their first byte. So neither large messages nor many
+ * tiny fragments can fill the memory.
+ */
 export class Arrivals {
   readonly #room: StreamPlace['messages'];
   readonly #disconnect: () => void;

@@ -14,8 +14,9 @@ interface Handover {
 }
 
 /**
- * The tasks that a stream has handed to agents that claim ahead. These confirm their tasks at once. If the stream stays
- * silent instead, the tasks return to the queue: it may be lost without a sign, and hundreds would wait for its pings.
+ * The tasks that a stream has delivered to agents that claim ahead, until the agents confirm them. Such agents confirm
+ * at once. If the stream stays silent instead, the tasks are requeued. The stream may be dead, and hundreds of tasks
+ * would otherwise wait until its pings time out.
  */
 export class Handovers {
   readonly #node: Pick<NodeService, 'state' | 'takeBack'>;

@@ -161,7 +161,7 @@ export class OwnTicket {
   async #keepReturning(isUnsure: boolean): Promise<void> {
     const { surroundings, closed, farewells } = this.#via;
     if (await this.#return(Infinity)) return;
-    // A farewell has a connection of its own, and must not overtake the request for the ticket.
+    // A closing command has a connection of its own, and must not overtake the request for the ticket.
     if (closed.aborted) await farewells.send(this.#returning, undefined, isUnsure ? pause(surroundings, this.#times.retryMs) : undefined);
   }
 

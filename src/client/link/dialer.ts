@@ -111,7 +111,9 @@ export class Dialer {
     this.#leave(state.connection, 'the node did not answer');
   }
 
-  /** Tries the next node now, if all have failed and the stream pauses. A herd would overrun the first that returns. */
+  /**
+   * Tries the next node now, if all have failed and the stream pauses. A fleet would overrun the first that returns.
+   */
   endPause(): void {
     if (this.#state.is === 'pausing' && !this.herd.isMember) this.#dialNext();
   }
@@ -166,7 +168,7 @@ export class Dialer {
     connection?.close();
   }
 
-  /** A herd spreads over the nodes that have not failed. */
+  /** A fleet spreads over the nodes that have not failed. */
   #dialNext(): void {
     const { preferred, endpoints } = this.#nodes;
     if (endpoints.length === 0) return this.#awaitNode();
@@ -224,7 +226,10 @@ export class Dialer {
     this.#ports.onConnected();
   }
 
-  /** Takes a scout that has opened first. Those that it has overtaken count as silent, unless they may just be far. */
+  /**
+   * Takes a hedged dial that has opened first. The dials that it has overtaken count as silent, unless their nodes may
+   * just be far away.
+   */
   #adopt(scout: StreamConnection): void {
     const first = this.#state;
     const earlier = this.#scouts.before(scout);

@@ -1,9 +1,9 @@
 import type { Surroundings } from '../surroundings.ts';
 
-/** How long a client still counts as one of a herd at a node that is not crowded: the others may be on their way. */
+/** How long a client still counts as part of a fleet at a node that is not crowded: the others may be on their way. */
 const lastsMs = 30_000;
 /**
- * A node that takes in a herd is slow. So it is the only one tried for `aloneMs`, and is not left within `stayMs`.
+ * A node that takes in a fleet is slow. So it is the only one tried for `aloneMs`, and is not left within `stayMs`.
  * The ticks of a stream are `restMs` further apart, because one process may have thousands of streams.
  */
 export const herdTimes = { aloneMs: 2000, stayMs: 8000, restMs: 1500 };

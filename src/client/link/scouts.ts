@@ -36,7 +36,7 @@ export class Scouts {
     });
   }
 
-  /** The connections that were begun before this one; undefined if it is none of the scouts. */
+  /** The connections that were begun before this one; undefined if it is no hedged dial. */
   before(connection: StreamConnection): readonly StreamConnection[] | undefined {
     const at = this.#begun.indexOf(connection);
     return at < 0 ? undefined : this.#begun.slice(0, at);

@@ -66,7 +66,7 @@ export class StreamWatch {
     this.#debt = { is: 'doubted', sinceMs: this.#debt.is === 'settled' ? this.#nowMs : this.#debt.sinceMs };
   }
 
-  /** A herd's node gets the time of a slow link. `restedMs`: by how much the caller has put off this tick. */
+  /** A fleet's node gets the time of a slow link. `restedMs`: by how much the caller has put off this tick. */
   onHerdTick(restedMs: number): void {
     // A sign since the last tick may have come at the end of the rest.
     if (this.#heardMs === this.#nowMs) this.#heardMs += restedMs;

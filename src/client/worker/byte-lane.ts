@@ -4,7 +4,7 @@ export interface LanePlace {
   bytes: number | undefined;
 }
 
-/** Admits so many bytes at once. The others wait for their turn, in order. One that exceeds the limit passes alone. */
+/** Limits the bytes in flight. Further callers wait in order. A caller that alone exceeds the limit runs alone. */
 export class ByteLane {
   readonly #maxBytes: (nextBytes: number) => number;
   readonly #waiting = new Map<LanePlace, { readonly bytesOf: () => number; readonly resolve: () => void }>();

@@ -26,7 +26,7 @@ export interface Execution extends UsageMeter {
   readonly env: Environment;
   /** The folder whose files are attached at the end. Empty for a driver without files. */
   readonly filesFolder: string;
-  /** The values of the steps that commands have execution, by name. Later turns reuse them. */
+  /** The values of the steps that commands have run, by name. Later turns reuse them. */
   readonly stepValues: Map<string, Promise<unknown>>;
 }
 

@@ -20,7 +20,8 @@ export function usageMeterOf(task: WorkerTask): UsageMeter {
     task: { ...task, usage: (given) => report({ ...totals, ...given }, spent) },
     spend: (amounts) => report(totals, addUsage(spent, amounts)),
     carryOver() {
-      [totals, spent] = [{}, addUsage(spent, totals)];
+      spent = addUsage(spent, totals);
+      totals = {};
     },
   };
 }

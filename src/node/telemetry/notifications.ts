@@ -188,7 +188,7 @@ export interface WebhookSender {
   readonly clock: Pick<Clock, 'unixMs'>;
 }
 
-/** The URL for notifications as the receiver of a courier. Headers and signatures are those of Standard Webhooks. */
+/** The URL for notifications, as the receiver of an exporter. Headers and signatures are those of Standard Webhooks. */
 export const webhookOf = ({ url, secret }: NotifySettings, sender: WebhookSender): Receiver<Notice> => ({
   name: 'notify-url',
   connect: () => new HttpChannel(url),

@@ -24,7 +24,7 @@ export interface OtlpSettings {
   readonly timeoutMs: number;
 }
 
-/** An OTLP collector as the receiver of a courier. */
+/** An OTLP collector as the receiver of an exporter. */
 export function collectorOf({ protocol, url, headers, resource, timeoutMs }: OtlpSettings): Receiver<SpanSource> {
   const { encoding, connect } = protocols[protocol];
   return {

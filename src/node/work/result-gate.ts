@@ -28,7 +28,7 @@ interface GateParts {
 type Completion = CommandOf<'CompleteTask'>;
 
 /**
- * Keeps a result out of the log unless it fits the schema of its task. Every door submits through it, so no worker has
+ * Keeps a result out of the log unless it fits the schema of its task. All APIs submit through it, so no worker has
  * to check its own results. `apply` never runs a schema, because a slow one would stall all nodes.
  */
 export class ResultGate {

@@ -12,8 +12,9 @@ const maxLeft = 32;
 const pauseMs = 1000;
 
 /**
- * Finds an exchange that the members have approved. It can't be made void, and until it is made they approve no other
- * change. A certificate has only a digest, so the spare must not get out of sight: it may leave, or a liar remove it.
+ * Finds the exchange of a voter for a spare that the members have approved. The approval can't be made void, and the
+ * members approve no other change until the exchange is made. Its certificate has only a digest. So the spare must be
+ * found even if it has left, or a liar has removed it.
  */
 export class ApprovedExchange {
   readonly #context: Context;

@@ -76,7 +76,7 @@ export class Leader {
   readonly #dispatchParts: DispatchParts;
   /** Replaced as a whole, so that nothing of one term lasts into the next. */
   #dispatch: Dispatch;
-  /** Without it, a queue with a rate would start at most one burst in each patrol. */
+  /** Without it, a queue with a rate would start at most one burst in each maintenance run. */
   readonly #refill: Alarm;
   readonly #keyTimers: TtlTimers<string, QuestionOf<'ttl'>>;
   readonly #ticketTimers: TtlTimers<LogIndex, QuestionOf<'ticket'>>;
@@ -315,7 +315,7 @@ export class Leader {
     const ts = this.#parts.pipeline.now();
     this.#dispatch.schedule(applier.state, ts, nowMs, propose);
     const refillMs = this.memory.takeRefillTs() - ts;
-    // The round after the next patrol finds a later one again.
+    // The round after the next maintenance run finds a later one again.
     if (refillMs <= this.#context.heartbeatMs) this.#refill.set(Math.max(1, refillMs));
   }
 
@@ -359,7 +359,7 @@ export class Leader {
     if (divergence.audit.takeDue(ts)) this.audit();
   }
 
-  /** The time until `patrol` has something to do that must not be late, in a cluster of one member. */
+  /** The time until `maintain` has something to do that must not be late, in a cluster of one member. */
   restMs(nowMs: number): number {
     const { state } = this.#context.applier;
     if (state.version < floorVersion) return 0;

@@ -44,7 +44,7 @@ export class Membership {
   readonly #exchange: ApprovedExchange;
   #change: PendingChange | undefined;
   #beganMs = 0;
-  /** Requests for the next patrol: they wait for the voters' answers, or for the end of a transfer. */
+  /** Requests for the next maintenance run: they wait for the voters' answers, or for the end of a transfer. */
   #postponed: Asked[] = [];
   #transfer: PendingTransfer | undefined;
   /** When a transfer last timed out. */
@@ -192,7 +192,7 @@ export class Membership {
    * on a serving leader.
    */
   patrol(table: MemberTable, nowMs: number): void {
-    // Approved changes go first. Otherwise a liar could begin a change of learners at every patrol.
+    // Approved changes go first. Otherwise a liar could begin a change of learners at every maintenance run.
     if (this.#change === undefined) this.#makeOwnChanges(table, nowMs);
     const postponed = this.#postponed.splice(0);
     const approved = new Set(postponed.filter(({ change }) => this.#isApproved(change)));

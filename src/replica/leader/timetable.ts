@@ -7,7 +7,7 @@ import { CronDates } from '../../tasks/cron.ts';
 
 /** A date that the leader comes to later than this was missed. */
 const missedMs = 60_000;
-/** Limits of one patrol: the schedules that it fires, and the years in which it looks for their dates. */
+/** Limits of one maintenance run: the schedules that it fires, and the years in which it looks for their dates. */
 const [maxFired, maxSearchedYears] = [64, 192];
 /** Limit of the patterns that stay parsed. Each takes 170 KB, because croner has a list of all years. */
 const maxKeptPatterns = 100;

@@ -37,7 +37,7 @@ interface Timer<Name> {
   readonly endMs: number;
 }
 
-/** Limit of items that one patrol starts timers for, or ends, so that it takes a few milliseconds. */
+/** Limit of items that one maintenance run starts timers for, or ends, so that it takes a few milliseconds. */
 const maxPerPatrol = 4096;
 /** Limit of renewals that wait for an expiry; nodes repeat the rest. */
 const maxWaiting = 16_384;
@@ -139,7 +139,7 @@ export class TtlTimers<Name extends string | number, Renewal> {
     }
   }
 
-  /** The time until `patrol` has something to do. */
+  /** The time until `maintain` has something to do. */
   restMs(nowMs: number): number {
     if (this.#unseen !== undefined) return 0;
     return (this.#byEnd.first()?.endMs ?? Infinity) - this.#context.liveness.listenedMs(nowMs);

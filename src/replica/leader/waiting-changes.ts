@@ -8,7 +8,7 @@ import type { Respond } from '../work/ports.ts';
  */
 export interface Probe {
   readonly index: LogIndex;
-  /** How many more patrols the voters have for it. */
+  /** How many more maintenance runs the voters have for it. */
   readonly patrols: number;
 }
 

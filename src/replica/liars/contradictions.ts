@@ -42,8 +42,9 @@ export function restoreForeign(records: Iterable<SnapshotRecord>, limits: Partia
 }
 
 /**
- * Finds what no log can have produced in a state from another node. `apply` relies on all of this, so a lying leader
- * could otherwise end the nodes later, at every start. A node doesn't check its own snapshots.
+ * Checks a state from another node for contradictions that no log can produce. `apply` assumes that there are none.
+ * Without this check, a lying leader could make the nodes crash later, at every start. A node doesn't check its own
+ * snapshots.
  */
 class Contradictions {
   readonly #state: ClusterState;

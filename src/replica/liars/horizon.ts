@@ -10,9 +10,9 @@ const maxSkipped = 2 ** 32;
 const warningMs = 60_000;
 
 /**
- * How far a leader's word alone moves the log's time and index. Neither ever goes back, so one lie could expire all
- * later decisions, or use up the fences. Beyond the horizon, a node takes only what an honest voter has applied. So one
- * whose clock is wrong still follows, a moment after the others.
+ * Limits how far a leader alone can advance the log's time and index. Neither ever goes back, so one lie could expire
+ * all later decisions, or use up the fences. Beyond the limit, a node accepts only what an honest voter has applied. So
+ * a node with a wrong clock still follows, a moment after the others.
  */
 export class Horizon {
   readonly #context: Context;

@@ -16,9 +16,9 @@ const batchedValues = 2;
 const purseOf = (node: NodeId, { length }: Uint8Array): string => (length <= 16 * 1024 ? node : `${node} large`);
 
 /**
- * The time that a leader has to decode each node's forwarded commands. Texts are free. Each other byte may be a value
- * of msgpack or JSON, and a frame of those takes seconds. It is apart from the budgets for frames: the clients of an
- * honest node must not cost it its acknowledgements.
+ * Limits the time that a leader spends on decoding each node's forwarded commands. Texts are free. Every other byte may
+ * be a value of msgpack or JSON, and a frame of such values takes seconds. This budget is separate from the budgets for
+ * frames, so that a node's clients can't crowd out the node's acknowledgements.
  */
 export class Decoding {
   readonly #taken: Budgets<string>;

@@ -458,7 +458,7 @@ export class Pipeline implements Proposer {
 
   #onOpened(answer: Answer<CommandResult>): void {
     if (!answer.ok || !answer.value.ok || answer.value.value.kind !== 'session') {
-      // The next patrol retries for the drafts that haven't timed out.
+      // The next maintenance run retries for the drafts that haven't timed out.
       this.#session = { is: 'closed' };
       return;
     }

@@ -282,7 +282,7 @@ export class Requests {
     if (this.isMinority) this.#failAll('no_quorum', minorityDetail);
   }
 
-  /** Stands in for `patrol`, which can't run during a write. If the disk hangs, all pending requests fail. */
+  /** Stands in for `maintain`, which can't run during a write. If the disk hangs, all pending requests fail. */
   patrolDuringWrite(): void {
     if (!this.#context.turns.isSaving && !this.#wasHung) return;
     const { isHung } = this;
@@ -294,7 +294,7 @@ export class Requests {
     else this.#expireDuringWrite();
   }
 
-  /** Ends requests that time out during a long write, because the next patrol may be five writes away. */
+  /** Ends requests that time out during a long write, because the next maintenance run may be five writes away. */
   #expireDuringWrite(): void {
     const { turns, clock, electionTimeoutMs } = this.#context;
     const nowMs = clock.monotonicMs();

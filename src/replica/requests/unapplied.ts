@@ -11,8 +11,8 @@ const maxSteps = 4 * maxRuleSteps;
 const stepsPerByte = 10;
 
 /**
- * The work in the log of a leader that it has yet to apply. Further commands wait in the queue, where each node has its
- * share: in the log, none can overtake a member's slow ones.
+ * Measures the work that a leader has in its log and has not applied yet. If it is too much, further commands wait in
+ * the queue, where each node has its share. In the log, no command could overtake a member's slow commands.
  */
 export class Unapplied {
   readonly #context: Pick<Context, 'applier' | 'maxUnapplied'>;

@@ -86,7 +86,7 @@ export class StateRepair {
   goBack(from?: readonly string[]): boolean {
     const back = (this.#back ??= { untilMs: this.#context.clock.monotonicMs() + permitMs, phase: 'taking' });
     back.from = from;
-    // At once, because the caller's entry may be applied before the next patrol.
+    // At once, because the caller's entry may be applied before the next maintenance run.
     if (back.phase === 'taking' && !this.#parts.snapshots.isInstalling) this.#followBack(back);
     return back.phase === 'saved';
   }

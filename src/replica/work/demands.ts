@@ -52,7 +52,7 @@ export class Demands {
    * So reported slots count only if their node had applied that assignment before it reported them.
    */
   readonly #assignedAt = new Map<AgentId, LogIndex>();
-  /** Claims that have ended without a task since the last patrol, which never meets one that does not wait. */
+  /** Claims that have ended without a task since the last maintenance run, which never meets one that does not wait. */
   #unserved = new Map<AgentId, DemandEntry>();
 
   constructor(links: Pick<Links, 'isReachable'>) {

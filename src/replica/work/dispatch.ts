@@ -131,7 +131,7 @@ export class Dispatch {
     this.#matcher.wake();
   }
 
-  /** The time until `patrol` has something to do. For tasks that wait or run, and for seats, that may be any time. */
+  /** The time until `maintain` has something to do. For tasks that wait or run, and for seats, that may be any time. */
   restMs(state: ClusterState, ts: number, nowMs: number): number {
     if (state.tasks.counts().pending + this.#leases.size > 0 || state.registry.hasGroups) return 0;
     return Math.min(this.#silent.restMs(nowMs), (state.nextDueTs() ?? Infinity) - ts);

@@ -1,4 +1,4 @@
-/** Goes round a list that is too long for one patrol. */
+/** Visits a long list in slices, one for each heartbeat. */
 export class Rounds {
   readonly #step: number;
   #from = 0;

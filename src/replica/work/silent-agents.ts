@@ -21,7 +21,7 @@ interface Look {
 
 /** Limit of agents in one command; the rest follows in the next one. */
 const maxPerCommand = 1024;
-/** Limit of agents that one patrol examines, so that it takes milliseconds. The next one continues. */
+/** Limit of agents that one maintenance run examines, so that it takes milliseconds. The next one continues. */
 const maxLooks = 4096;
 
 /**
@@ -84,7 +84,7 @@ export class SilentAgents {
     return true;
   }
 
-  /** The time until `patrol` has something to do. */
+  /** The time until `maintain` has something to do. */
   restMs(nowMs: number): number {
     return this.#unseen.length > 0 ? 0 : (this.#looks.first?.atMs ?? Infinity) - nowMs;
   }

@@ -72,9 +72,9 @@ type Wants = Pick<Matcher, 'takeWanted' | 'hasSeenAllOverdue' | 'onSettled'>;
 
 /** Moves of tasks after which a command of the leader ends. All nodes stand still while they apply it. */
 export const maxMoves = 1024;
-/** Limit of such commands in one patrol. The next one continues. */
+/** Limit of such commands in one maintenance run. The next one continues. */
 const maxCommands = 8;
-/** Overdue soft leases are examined in parts of this size, so that a patrol takes milliseconds. */
+/** Overdue soft leases are examined in parts of this size, so that a maintenance run takes milliseconds. */
 const overduePart = 4096;
 /** Shortest time between two entries with the usage of one running task. */
 const usageMs = 10_000;

@@ -146,7 +146,8 @@ describe('pull requests at a real Gitea @slow', () => {
     const { commit } = await must('writer', 'POST', `${repo}/contents/fix-up`, { branch: second.branch, content: btoa('by hand') });
     await must('owner', 'POST', `${repo}/statuses/${second.head}`, { state: 'failure', context: 'lint', description: 'Cancelled.' });
     await must('owner', 'POST', `${repo}/statuses/${commit.sha}`, { state: 'failure', context: 'lint', description: 'Too long.' });
-    const [revised] = [await pullOf('night-1', first.head), await pullOf('night-2', second.head)];
+    const revised = await pullOf('night-1', first.head);
+    await pullOf('night-2', second.head);
     expect((await line('batch changes night')).out).to.contain(revised.url);
     // Gitea refuses a merge while it looks for conflicts.
     for (const number of [1, 2])

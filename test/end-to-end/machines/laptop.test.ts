@@ -96,7 +96,7 @@ const hidden = (host: string, ...args: readonly string[]): string[] => [
     }`;
 
       for (const env of [place.env, process.env])
-        expect(await evaluate('executor/git/worktree-lock.js', takeTwice, { ...place, env })).to.equal('true,false');
+        expect(await evaluate('coding/git/worktree-lock.js', takeTwice, { ...place, env })).to.equal('true,false');
     });
 
     it("repeats a check that fails across a pause, and keeps its worker's id in another network", async () => {

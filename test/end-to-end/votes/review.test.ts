@@ -247,7 +247,8 @@ describe('end to end: reviews and signed approvals of changes', function () {
       return (await changeOf(id, 'approved')).commit;
     };
     await served(api('tasks'), posting(ids.map((id) => ({ id, type: 'sign' }))));
-    const [first] = [await approve('rival-1'), await approve('rival-2')];
+    const first = await approve('rival-1');
+    await approve('rival-2');
 
     expect((await land()).stderr).to.contain('quorate vote cast');
     expect(sh('remote.git', 'git rev-parse main^2')).to.equal(first);
