@@ -395,7 +395,8 @@ function becomeWhole(world: World, core: readonly number[]): HealTimes | string 
   let dueUs = fromUs + patienceUs;
   let open = Infinity;
   const service = new MajoritiesServe();
-  let [leaderMs, healMs] = [Infinity, 0];
+  let leaderMs = Infinity;
+  let healMs = 0;
   for (let atUs = nextUs(fromUs); atUs <= dueUs && why !== undefined; atUs = nextUs(atUs)) {
     world.runUntil(atUs);
     why = notWhole(world, core);

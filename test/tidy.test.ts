@@ -180,7 +180,8 @@ function circles(imports: readonly (readonly [from: string, to: string])[]): str
  * The two neighbouring folders in which the files are. A folder's own files and those of its subfolders count as one.
  */
 function neighbours([from, to]: readonly [string, string]): (readonly [string, string])[] {
-  const [a, b] = [dirname(from).split('/'), dirname(to).split('/')];
+  const a = dirname(from).split('/');
+  const b = dirname(to).split('/');
   const fork = a.findIndex((part, i) => part !== b[i]);
   return fork < 0 || fork >= b.length ? [] : [[a.slice(0, fork + 1).join('/'), b.slice(0, fork + 1).join('/')]];
 }

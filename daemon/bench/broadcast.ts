@@ -16,9 +16,11 @@ export async function benchBroadcast(options: ClusterBench, report: ReportFigure
     const clients = endpoints.map((endpoint) => createClient({ endpoints: [endpoint], learnVoters: false }));
     const calls = new HttpCalls(endpoints[0] ?? '');
     const body = { message: 'm'.repeat(valueBytes) };
-    let [sent, delivered] = [0, 0];
+    let sent = 0;
+    let delivered = 0;
     const rateFor = async (ms: number): Promise<number> => {
-      const [beganMs, before] = [performance.now(), delivered];
+      const beganMs = performance.now();
+      const before = delivered;
       const send = async (): Promise<boolean> => {
         if (sent - delivered / agents >= maxAhead) await pause(1);
         else await new Promise((resolve) => calls.call('POST', '/v1/swarms/bench/broadcast', body, resolve)).then(() => sent++);

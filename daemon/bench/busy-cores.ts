@@ -11,7 +11,8 @@ export const sampleMs = 250;
 const minIdleShare = 0.1;
 
 function coreTimes(): CoreTimes {
-  let [allMs, idleMs] = [0, 0];
+  let allMs = 0;
+  let idleMs = 0;
   for (const { times } of cpus()) {
     allMs += times.user + times.nice + times.sys + times.irq + times.idle;
     idleMs += times.idle;
@@ -40,6 +41,7 @@ export class BusyCores {
   sample(nowMs: number): void {
     const times = this.#read();
     if (times.idleMs - this.#last.idleMs < minIdleShare * (times.allMs - this.#last.allMs)) this.#busyMs += nowMs - this.#lastMs;
-    [this.#last, this.#lastMs] = [times, nowMs];
+    this.#last = times;
+    this.#lastMs = nowMs;
   }
 }

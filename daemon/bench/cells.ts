@@ -58,7 +58,8 @@ export async function benchCells(options: CellsBench, report: (figure: Figure) =
     return own;
   };
   const compare = async (single: OwnCluster, several: OwnCluster): Promise<void> => {
-    const [alone, beside] = [await pinned(single), await pinned(several)];
+    const alone = await pinned(single);
+    const beside = await pinned(several);
     announce('watching the idle daemons');
     await reportIdle(beside, options, report);
     const sides = [loaded(alone), loaded(beside)].map((side) => ({ side, rates: new Array<number>() }));

@@ -96,7 +96,8 @@ export class ChaosChecks {
     const states = await this.states();
     check(states !== undefined, 'the nodes do not come to rest at one index');
     check(new Set(states?.hashes).size <= 1, `the states at index ${states?.index} differ: ${states?.hashes.join(' ')}`);
-    const [index, stateHash] = [states?.index ?? 0, states?.hashes[0] ?? ''];
+    const index = states?.index ?? 0;
+    const stateHash = states?.hashes[0] ?? '';
     return { acknowledged, lost, tasks, index, stateHash, violations: [...load.violations, ...violations] };
   }
 
@@ -120,7 +121,9 @@ export class ChaosChecks {
   }
 
   async tasks({ submitted }: Pick<ChaosLoad, 'submitted'>): Promise<TaskFigures> {
-    let [succeeded, givenUp, completedTwice] = [0, 0, 0];
+    let succeeded = 0;
+    let givenUp = 0;
+    let completedTwice = 0;
     for await (const { id, state, history = [] } of everyItem(() => this.#http(), '/v1/tasks', taskPages, { type: 'chaos' })) {
       const [, lane = 0, i = 0] = id.split('-').map(Number);
       if (history.filter((item) => item.state === 'succeeded').length > 1) completedTwice++;

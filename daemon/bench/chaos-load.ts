@@ -102,7 +102,8 @@ export class ChaosLoad {
   /** Returns the figures since the last call. */
   takeFigures(): PauseFigures & ReturnType<typeof noRequests> {
     const figures = { ...this.#requests, ...this.#pauses.at(performance.now()) };
-    [this.#requests, this.#pauses] = [noRequests(), this.#newPauses()];
+    this.#requests = noRequests();
+    this.#pauses = this.#newPauses();
     return figures;
   }
 

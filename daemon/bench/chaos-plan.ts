@@ -71,7 +71,8 @@ function drawLinks(below: Below, nodes: readonly number[]): Pick<LinkFault, 'kin
   const few = 1 + below(Math.floor(nodes.length / 2));
   const [first = 1] = nodes;
   const group = (members: readonly number[]): string => members.toSorted((a, b) => a - b).join(',');
-  const [near, far] = [nodes.slice(0, few), nodes.slice(few)];
+  const near = nodes.slice(0, few);
+  const far = nodes.slice(few);
   switch (below(7)) {
     case 0:
       return { kind: 'complete', links: nodes.map(String).join('/') };

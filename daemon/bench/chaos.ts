@@ -107,7 +107,8 @@ class ChaosRun {
   async #round(): Promise<RoundFigures> {
     announce(`round ${this.#rounds.length + 1}`);
     const { interrupt, nodes } = this.#options;
-    const [startUnixMs, before] = [Date.now(), this.#acknowledged];
+    const startUnixMs = Date.now();
+    const before = this.#acknowledged;
     this.#load.writers.takeLongest();
     const leader = await this.#checks.leader();
     const round = drawRound(this.#below, nodes, leader);
@@ -151,7 +152,8 @@ class ChaosRun {
   }
 
   async #judge(startedMs: number): Promise<Omit<ChaosFigures, 'directory'>> {
-    const [load, checks] = [this.#load, this.#checks];
+    const load = this.#load;
+    const checks = this.#checks;
     const seconds = (performance.now() - startedMs) / 1000;
     const verdict = await checks.judge(load);
     const heals = this.#rounds.flatMap(({ healMs }) => healMs ?? []).toSorted((a, b) => a - b);

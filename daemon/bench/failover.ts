@@ -43,7 +43,8 @@ export async function benchFailover({ executable, nodes, trials, interrupt }: Fa
       await Promise.all(clients.map((client) => client.status()));
       await elections(turns, 'first', interrupt);
       print('a group election', await elections(turns, 'elected', interrupt));
-      const [requeue, seat] = [new Latencies(), new Latencies()];
+      const requeue = new Latencies();
+      const seat = new Latencies();
       const silence = new Latencies();
       await Promise.all(
         turns.map(async (client, i) => {

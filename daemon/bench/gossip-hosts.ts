@@ -143,7 +143,8 @@ async function load({ writers, rate, seconds, valueBytes }: Extract<Order, { rea
 }
 
 function sums(): { readonly updates: number; readonly batches: number } {
-  let [updates, batches] = [0, 0];
+  let updates = 0;
+  let batches = 0;
   for (const { driver } of hosts) {
     updates += driver.counters.updatesTaken + driver.counters.repaired;
     batches += driver.counters.batchesTaken;

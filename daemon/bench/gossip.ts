@@ -150,7 +150,9 @@ class Hosts {
   /** Keeps `outstanding` updates in flight, each written by another host. */
   async spread(outstanding: number, updates: number, { interrupt }: Context): Promise<SpreadFigures> {
     const { nodes, loss, valueBytes } = this.#flags;
-    const [one, most, all] = [histogram(), histogram(), histogram()];
+    const one = histogram();
+    const most = histogram();
+    const all = histogram();
     const beganAtMs = performance.now();
     let inTwoRounds = 0;
     let next = 0;

@@ -187,7 +187,9 @@ function costOf(spans: readonly (PauseFigures & Pick<Cost, 'library' | 'http'>)[
     slowestMs: Math.max(...spans.map((span) => span[door].slowestMs)),
     firstError: spans.find((span) => span[door].failures > 0)?.[door].firstError,
   });
-  const [library, http, downMs] = [through('library'), through('http'), sum((span) => span.downMs)];
+  const library = through('library');
+  const http = through('http');
+  const downMs = sum((span) => span.downMs);
   return {
     requests: library.requests + http.requests,
     failures: library.failures + http.failures,

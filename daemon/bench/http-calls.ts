@@ -41,7 +41,8 @@ export class HttpCalls {
       const headEnds = connection.received.indexOf('\r\n\r\n');
       if (headEnds < 0 || connection.received.length < headEnds + 4 + Number(length)) return;
       const { done } = connection;
-      [connection.received, connection.done] = ['', () => {}];
+      connection.received = '';
+      connection.done = () => {};
       this.#idle.push(connection);
       done(status?.startsWith('2') === true);
     });

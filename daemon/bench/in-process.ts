@@ -20,7 +20,8 @@ async function stopIfInterrupted(interrupt: AbortSignal): Promise<void> {
 /** Microseconds of processor time for each operation, after a warm-up. Other processes disturb that less. */
 async function microsOf(step: Step, interrupt: AbortSignal): Promise<number> {
   const repeat = (ms: number): number => {
-    const [before, endMs] = [process.cpuUsage(), performance.now() + ms];
+    const before = process.cpuUsage();
+    const endMs = performance.now() + ms;
     let count = 0;
     while (performance.now() < endMs) for (let i = 0; i < 20; i++) count += step();
     const { user, system } = process.cpuUsage(before);

@@ -28,7 +28,8 @@ const queues: JobQueue[] = [];
 function report(): void {
   const done: JobsDone = { endMs: sharedMs(), tookMs, waitedMs };
   process.send?.(done);
-  [tookMs, waitedMs] = [[], []];
+  tookMs = [];
+  waitedMs = [];
   wanted = Infinity;
 }
 
@@ -53,7 +54,8 @@ async function follow<Address>(order: WorkerOrder<Address>, open: OpenQueue<Addr
     process.exit();
   } else if ('report' in order) {
     ({ report: wanted, sinceMs } = order);
-    [tookMs, waitedMs] = [[], []];
+    tookMs = [];
+    waitedMs = [];
   } else {
     const { address, name, workers, slots } = order;
     for (let i = 0; i < workers; i++) queues.push(open(address, name));

@@ -101,7 +101,8 @@ export const loads: Readonly<Record<LoadName, Load>> = {
       target.unwatch();
       for (let i = 0; i < watchers; i++) target.watch(key, onChange);
       return (_, done) => {
-        [missing, onLast] = [watchers, done];
+        missing = watchers;
+        onLast = done;
         target.put(key, value, (isOk) => {
           if (!isOk) done(false);
         });

@@ -61,11 +61,14 @@ export async function benchMembers(options: MembersBench, report: (figures: Phas
   const cluster = new GrowingCluster(options);
   try {
     await cluster.up();
-    const [loops, writers] = [new Loops(), new Writers(options.clients)];
+    const loops = new Loops();
+    const writers = new Writers(options.clients);
     const clients = Array.from({ length: options.clients }, () => createClient({ endpoints: cluster.endpoints, timeoutMs: 5_000 }));
     writers.start(loops, options.everyMs, async ({ lane, key, value }) => clients[lane]?.kv.put(key, value));
     const phase = async (name: string, change: () => Promise<void>): Promise<void> => {
-      const [startedMs, acknowledged, repeated] = [performance.now(), writers.acknowledged, loops.repeated];
+      const startedMs = performance.now();
+      const acknowledged = writers.acknowledged;
+      const repeated = loops.repeated;
       announce(`nodes: ${name}`);
       await change();
       const seconds = (performance.now() - startedMs) / 1000;
@@ -136,7 +139,8 @@ class GrowingCluster {
       const { token } = pickFields(tokenAnswer, 'token').parse(
         await this.#until('a token', () => this.#request('POST', '/v1/members/tokens', {})),
       );
-      const [http, peer] = [String(this.#httpPort + number - 1), String(this.#peerPort + number - 1)];
+      const http = String(this.#httpPort + number - 1);
+      const peer = String(this.#peerPort + number - 1);
       const at = ['--data-dir', join(this.#directory, name), '--http-port', http, '--peer-port', peer];
       const args = ['start', ...at, '--join', this.endpoints[0] ?? '', ...this.#timing];
       const env = { ...process.env, QUORATE_JOIN_TOKEN: token };

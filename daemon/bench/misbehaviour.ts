@@ -58,7 +58,8 @@ const misdeeds: Readonly<Record<string, Misdeed>> = {
     return undefined;
   },
   'an agent that works longer than its lease': async (endpoint, round) => {
-    const [id, agent] = [`late-${round}`, `/v1/agents/late-${round}`];
+    const id = `late-${round}`;
+    const agent = `/v1/agents/late-${round}`;
     const generation = (await read(endpoint, 'PUT', agent, { capabilities: [id] }))?.['generation'];
     await read(endpoint, 'POST', '/v1/tasks', { id, type: 'late', requires: [id], leaseMs: 100, deadlineMs: 10_000 });
     const claim = async (): Promise<unknown> => {

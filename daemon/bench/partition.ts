@@ -63,7 +63,8 @@ export async function benchPartition(
   await using temporary = await mkdtempDisposable(join(tmpdir(), 'quorate-bench-'));
   const directory = temporary.path;
   const cluster = new DevCluster(directory, options.executable, options.interrupt);
-  const [httpPort, peerPort] = [await freeRange(nodes), await freeRange(nodes)];
+  const httpPort = await freeRange(nodes);
+  const peerPort = await freeRange(nodes);
   try {
     const flags = ['--heartbeat', '100ms'];
     const members = await cluster.up({ nodes, httpPort, peerPort, guardMembership: undefined, startFlags: flags, detach: true });

@@ -92,7 +92,8 @@ export class SessionLoad {
     try {
       const life = await (kind === 'write' ? sessions.put(id, this.#data, { ttlMs: this.#ttlMs, ifVersion }) : sessions.touch(id));
       if (kind === 'touch') this.#judge(held, life.version);
-      [held.version, held.untilMs] = [life.version, sentMs + life.expiresInMs];
+      held.version = life.version;
+      held.untilMs = sentMs + life.expiresInMs;
     } catch (error) {
       const isAnswer = error instanceof QuorateError && (error.code === 'not_found' || error.code === 'version_mismatch');
       if (isAnswer) this.#judge(held, Number(error.failure.data?.['version'] ?? 0));

@@ -119,7 +119,8 @@ class Run {
    */
   async open(phase: 'steady' | 'kills', over: Promise<void>): Promise<SessionFigures> {
     const { rate, sessions, ttlMs, interrupt } = this.#options;
-    const [ended, late] = [new AbortController(), new AbortController()];
+    const ended = new AbortController();
+    const late = new AbortController();
     const end = (): void => ended.abort();
     const watching = anySignal(late.signal, interrupt);
     setMaxListeners(0, watching);

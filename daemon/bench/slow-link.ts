@@ -24,7 +24,8 @@ export class SlowLink {
   static async to(port: number, speed: LinkSpeed): Promise<SlowLink> {
     const server = createServer({ noDelay: true });
     const link = new SlowLink(server);
-    const [there, back] = [pathOf(speed), pathOf(speed)];
+    const there = pathOf(speed);
+    const back = pathOf(speed);
     server.on('connection', (from) => {
       const to = connect({ port, host: '127.0.0.1', noDelay: true });
       for (const socket of [from, to]) {

@@ -180,7 +180,8 @@ class VoteLoad {
 
   #nextVotes(): readonly VoteSubmission[] {
     const { items, alone, valueBytes } = this.#options;
-    const [number, payload] = [this.#next++, 'p'.repeat(valueBytes)];
+    const number = this.#next++;
+    const payload = 'p'.repeat(valueBytes);
     return Array.from({ length: items }, (_, i) => ({ kind: 'bench', subject: `item ${number}.${i}`, bundle: !alone, payload }));
   }
 

@@ -19,7 +19,8 @@ export async function benchWorkers(options: ClusterBench, beside: 'bullmq' | und
       // As many tasks as the target allows in this time. A run that is cut short pays for submissions that don't count.
       const jobs = { load, workers: 50, slots: 1, jobs: Math.ceil(5000 * seconds), seconds: 4 * seconds, valueBytes };
       const { jobsPerSecond: value } = await measureJobs(systemAt(address), jobs, interrupt);
-      const [what, target] = [`${kind}, 50 workers of one slot, submitted ${load}`, kind === 'quorate' ? '5,000' : undefined];
+      const what = `${kind}, 50 workers of one slot, submitted ${load}`;
+      const target = kind === 'quorate' ? '5,000' : undefined;
       report({ what, value, unit: 'tasks/s', target, note: acknowledged[kind] });
     }
   };

@@ -76,7 +76,8 @@ export class Writers {
     const nowMs = performance.now();
     const waitMs = Math.max(this.#longestWaitMs, ...this.#sinceMs.map((sinceMs = nowMs) => nowMs - sinceMs));
     const gapMs = Math.max(this.#longestGapMs, nowMs - this.#lastMs);
-    [this.#longestWaitMs, this.#longestGapMs] = [0, 0];
+    this.#longestWaitMs = 0;
+    this.#longestGapMs = 0;
     return { waitMs: Math.round(waitMs), gapMs: Math.round(gapMs) };
   }
 }

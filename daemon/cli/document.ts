@@ -111,7 +111,8 @@ function itemsOfYaml(file: ListFile): readonly Item[] {
 /** Undefined for an empty document. */
 function listOf(document: Document.Parsed, lineAt: YamlFile['lineAt'], file: ListFile): Omit<Item, 'place'>[] | undefined {
   const { name, field, mark } = file;
-  const [value, { contents }] = [plainValueOf(document, name), document];
+  const value = plainValueOf(document, name);
+  const { contents } = document;
   if (value === null) return undefined;
   if (typeof value !== 'object') throw noList(file);
   const rangeOf = (node: unknown) => (isNode(node) ? node.range : undefined) ?? document.range;

@@ -23,7 +23,8 @@ export function readAsTyped(command: Command, note: Note): void {
 const parserOf = (target: Option | Argument): ((text: string, before: unknown) => unknown) => target.parseArg?.bind(target) ?? String;
 
 function takeAnyCase(target: Option | Argument): void {
-  const [choices, parse] = [target.argChoices, parserOf(target)];
+  const choices = target.argChoices;
+  const parse = parserOf(target);
   if (choices !== undefined) target.argParser((text, before) => parse(choiceIn(text, choices) ?? text, before));
 }
 

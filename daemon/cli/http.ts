@@ -70,7 +70,8 @@ export interface HttpSettings {
   readonly onMissing?: (cell: number, detail: string) => void;
 }
 
-const [outageMs, retryMs] = [60_000, 250];
+const outageMs = 60_000;
+const retryMs = 250;
 
 const missingSchema = z.object({ missingCells: z.array(pickFields(answerParts.missingCells.unwrap().element, 'cell', 'detail')) });
 const cellsSchema = pickFields(cellsAnswer, 'number', 'endpoints').partial({ number: true });

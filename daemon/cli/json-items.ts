@@ -46,11 +46,14 @@ export function* jsonItems(text: string, name: string): Generator<Item<string>> 
   const inner = isArray ? text.slice(0, text.lastIndexOf(']')) : text;
   const beginning = /[^\s,]/g;
   beginning.lastIndex = isArray ? text.indexOf('[') + 1 : 0;
-  let [line, place, previous] = [1, 0, 0];
+  let line = 1;
+  let place = 0;
+  let previous = 0;
   for (let found = beginning.exec(inner); found !== null; found = beginning.exec(inner)) {
     line += breaksIn(inner.slice(previous, found.index));
     if (!isArray && line === place) throw usageError(`${name}: line ${line} goes on after its object`, 'write one object a line');
-    [place, previous] = [isArray ? place + 1 : line, found.index];
+    place = isArray ? place + 1 : line;
+    previous = found.index;
     const value = firstItem(inner.slice(found.index, found.index + maxValueBytes + 1));
     if (value.length > maxValueBytes) throw tooLarge(`${name}: line ${line}`, maxValueBytes);
     beginning.lastIndex = found.index + value.length;

@@ -36,7 +36,8 @@ export async function recoveryOf({ recoveryKeys: keys, recoveryQuorum }: Recover
   if (wrong >= 0) throw usageError(`--recovery-keys: number ${wrong + 1} is not the id of a key`, 'name what `quorate dr keygen` printed');
   if (new Set(keys).size < keys.length || keys.length > maxKeys)
     throw usageError(`--recovery-keys must name 1 to ${maxKeys} different keys`, 'name one for each person');
-  const [least, quorum = least] = [majority(keys.length), recoveryQuorum];
+  const least = majority(keys.length);
+  const quorum = recoveryQuorum ?? least;
   if (quorum < least || quorum > keys.length)
     throw usageError(
       `--recovery-quorum is ${quorum}; it must be ${least} to ${keys.length}`,

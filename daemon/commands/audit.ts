@@ -244,7 +244,8 @@ async function verify(path: string, trusted: Trusted | undefined): Promise<Verif
   const { honestPart, startLogCheck } = await server();
   const file = await open(path);
   let check: ReturnType<typeof startLogCheck> | undefined;
-  let [line, from] = [0, 0];
+  let line = 0;
+  let from = 0;
   try {
     for await (const text of linesOf(file, path)) {
       line++;

@@ -72,7 +72,8 @@ export function addSnapshotCommands(program: Command, context: Context): void {
     .action(async (file: string, _flags: unknown, command: Command) => {
       const printer = printerOf(command, context);
       const { inspectFile, inspectHistory, historyBeside } = await files();
-      const [contents, beside] = [await inspectFile(file), historyBeside(file)];
+      const contents = await inspectFile(file);
+      const beside = historyBeside(file);
       const history =
         contents.history ??
         ((await isThere(beside)) ? await inspectHistory(beside, { ...contents.header, to: contents.historyTo }) : undefined);

@@ -61,7 +61,8 @@ export async function newestCopy(path: string): Promise<Copy> {
 
 /** Restores a copy below `parent`, runs a daemon on it, and removes both. @throws CliError if a step fails. */
 export async function drill({ file, savedAtMs }: Copy, parent: string, context: Context): Promise<Drilled> {
-  const [startMs, ageMs] = [performance.now(), Math.max(0, Math.round(Date.now() - savedAtMs))];
+  const startMs = performance.now();
+  const ageMs = Math.max(0, Math.round(Date.now() - savedAtMs));
   const { header, stateHash } = await inspectFile(file);
   await using temporary = await mkdtempDisposable(join(parent, 'quorate-drill-')).catch((error: unknown) => {
     throw failed(`no directory can be made in ${parent}: ${messageOf(error)}`, 'name another with --dir');

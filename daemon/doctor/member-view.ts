@@ -146,7 +146,8 @@ const isAsNew = ({ logEnd: a }: Status, { logEnd: b }: Status): boolean => a.ter
 export function lostStores({ leader }: Status, views: readonly MemberView[]): LostStores | undefined {
   const voters = views.filter(({ voter }) => voter);
   const without = (what: Status['lost']): string[] => voters.filter(({ status }) => status?.lost === what).map(({ name }) => name);
-  const [stores, logs] = [without('store'), without('log')];
+  const stores = without('store');
+  const logs = without('log');
   if (stores.length + logs.length === 0) return undefined;
   const majority = Math.floor(voters.length / 2) + 1;
   const voting = voters.flatMap(({ status }) => (status === undefined || status.lost === 'store' ? [] : status));

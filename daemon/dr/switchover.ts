@@ -38,7 +38,8 @@ function layoutTo(region: string, before: Layout | null, members: readonly Membe
     before?.survive === 'region'
       ? { ...before, leaders: [region, ...before.leaders.filter((other) => other !== region)] }
       : { survive: 'zone', voters: { [region]: members.filter(({ role }) => role === 'voter').length }, leaders: [region] };
-  const [sound, needed] = [own.filter(isSound).length, layout.survive === 'zone' ? countIn(layout.voters, region) : 1];
+  const sound = own.filter(isSound).length;
+  const needed = layout.survive === 'zone' ? countIn(layout.voters, region) : 1;
   if (sound >= needed) return layout;
   const why = `region ${region} needs ${needed} members that are up and caught up, and has ${sound}; nothing was changed`;
   throw new CliError(exitCodes.unhealthy, why, 'see `quorate member list`; add members there with `quorate start --join`');
@@ -70,7 +71,8 @@ const isUnsettled = (code: string): boolean =>
   isTemporaryCode(code, 'overload') || ['change_pending', 'not_caught_up', 'wrong_state'].includes(code);
 
 async function move({ http, printer, context }: Session, layout: Layout, given: unknown, endMs: number): Promise<readonly Member[]> {
-  let [certificate, obstacle] = [given, 'no member of the region is fit for the next step'];
+  let certificate = given;
+  let obstacle = 'no member of the region is fit for the next step';
   do {
     try {
       const members = await membersOf(http);

@@ -58,7 +58,8 @@ class Hunter {
     if (this.#child === undefined) this.#cpuSeconds = 0;
     const child = (this.#child ??= fork(this.#script, { execArgv: [], stdio: ['ignore', 'ignore', 'ignore', 'ipc'] }));
     const before = this.#cpuSeconds;
-    let [runs, lastRun] = [0, '{}'];
+    let runs = 0;
+    let lastRun = '{}';
     return new Promise((resolve) => {
       const end = (last: HuntNews | undefined): void => {
         clearTimeout(hung);
@@ -75,7 +76,8 @@ class Hunter {
       child.on('exit', stop).on('message', (news: HuntNews) => {
         this.#cpuSeconds = news.cpuSeconds;
         if (news.kind !== 'run') return end(news);
-        [runs, lastRun] = [runs + 1, news.text];
+        runs = runs + 1;
+        lastRun = news.text;
         hung?.refresh();
       });
       child.send(order, (error) => error !== null && stop());

@@ -36,7 +36,10 @@ export interface Vantage {
   readonly signal: AbortSignal;
 }
 
-const [probeMs, answerMs, settleMs, lookMs] = [1000, 3000, 8000, 200];
+const probeMs = 1000;
+const answerMs = 3000;
+const settleMs = 8000;
+const lookMs = 200;
 
 /** Undefined if the cluster doesn't tell: a survey serves messages, and must keep no command from its work. */
 export async function surveyCluster(vantage: Vantage): Promise<ClusterSurvey | undefined> {

@@ -65,7 +65,8 @@ async function mostRecent(folder: string, genesis: Genesis, dataDirOf: (name: st
   let best: Source | undefined;
   const intact = new Set<NodeId>();
   for (const { name, nodeId } of genesis.members) {
-    const [dataDir, records]: [string, HistoryRecord[]] = [dataDirOf(name), []];
+    const dataDir: string = dataDirOf(name);
+    const records: HistoryRecord[] = [];
     if (!(await isThere(join(dataDir, 'store')))) continue;
     const log = await onStopped(dataDir, () => readStoredLog({ dataDir, genesis, nodeId }, records));
     if (log.isIncomplete || log.damage !== undefined) continue;

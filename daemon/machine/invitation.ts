@@ -16,7 +16,9 @@ export interface Invitation {
 
 // Its text is `qj1` and base64url of these fields. The addresses are separated by commas, and a checksum follows them.
 const at = { kind: 0, expires: 1, fingerprint: 7, secret: 39, addresses: 71 } as const;
-const [prefix, expiresBytes, checksumBytes] = ['qj1', 6, 4];
+const prefix = 'qj1';
+const expiresBytes = 6;
+const checksumBytes = 4;
 
 const checksumOf = (bytes: Buffer): Buffer => hash('sha256', bytes, 'buffer').subarray(0, checksumBytes);
 

@@ -88,7 +88,9 @@ async function checkPeerPort({ http, contact }: Joiner): Promise<void> {
   const { by, roster } = lenient(rosterAnswer).parse(await http.request('GET', '/v1/members/roster', { query }));
   const member = roster.members.find(({ nodeId }) => nodeId === by);
   if (member === undefined) throw new CliError(exitCodes.conflict, `the node at ${contact.url} has left its cluster`, askAgain);
-  const [host, port, reached] = [bareHostOf(`tcp://${member.peer}`), Number(member.peer.split(':').at(-1)), bareHostOf(contact.url)];
+  const host = bareHostOf(`tcp://${member.peer}`);
+  const port = Number(member.peer.split(':').at(-1));
+  const reached = bareHostOf(contact.url);
   const why = await whyClosed(host, port);
   if (why === undefined) return;
   const next =

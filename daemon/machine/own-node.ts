@@ -58,7 +58,8 @@ export class OwnNode {
 
   /** Asks the node with its operator's token, which is valid also without a majority. */
   async asOperator(): Promise<Http> {
-    const [token, tls] = [tokenIn(this.#files.node), { ca: await readSettings(this.#files.ca) }];
+    const token = tokenIn(this.#files.node);
+    const tls = { ca: await readSettings(this.#files.ca) };
     return new Http({ endpoints: [await this.url()], token, tls, timeoutMs: usualTimeoutMs, signal: this.#context.interrupt });
   }
 

@@ -12,7 +12,8 @@ import { dayMs } from '../../src/core/dates.ts';
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 
-const [authorityDays, nodeDays] = [36_500, 90];
+const authorityDays = 36_500;
+const nodeDays = 90;
 
 const newKeys = (): Promise<webcrypto.CryptoKeyPair> => crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
 
@@ -46,7 +47,8 @@ export async function createAuthority(nowMs: number): Promise<Authority> {
 
 /** Issues a certificate for these host names and IP addresses. Its chain includes the authority, for joiners. */
 export async function issueCertificate(authority: Authority, hosts: readonly string[], nowMs: number): Promise<Tls> {
-  const [issuer, keys] = [new x509.X509Certificate(authority.cert), await newKeys()];
+  const issuer = new x509.X509Certificate(authority.cert);
+  const keys = await newKeys();
   const issuerKey = createPrivateKey(authority.key).export({ type: 'pkcs8', format: 'der' });
   const cert = await x509.X509CertificateGenerator.create(
     {

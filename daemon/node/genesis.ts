@@ -223,7 +223,8 @@ export async function foundCells(
   { guardMembership, regions, recovery }: Pick<ClusterPlan, 'guardMembership' | 'regions' | 'recovery'>,
 ) {
   const founded = await Promise.all(places.map((some) => foundCluster(some, guardMembership, regions?.layout, recovery)));
-  const [first, of] = [defined(founded[0], 'a cluster has a cell'), places.length];
+  const first = defined(founded[0], 'a cluster has a cell');
+  const of = places.length;
   const cells = founded.map(({ genesis, nodes }, number) => ({
     number,
     nodes,

@@ -5,8 +5,9 @@ import { codeOf } from '../../src/core/errors.ts';
 import { inSources } from '../cli/stack-traces.ts';
 import type { NodeSettings } from './config.ts';
 
-/** Limits of the lines that are kept for bug reports, so that they cost little memory. */
-const [maxLines, maxLength] = [1000, 512 * 1024];
+// Limits of the lines that are kept for bug reports, so that they cost little memory.
+const maxLines = 1000;
+const maxLength = 512 * 1024;
 
 /** Passes log lines on, and keeps the last ones for bug reports (`debug bundle`). */
 export class RecentLines implements DestinationStream {

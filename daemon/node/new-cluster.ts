@@ -228,7 +228,9 @@ export async function onStopped<T>(dataDir: string, job: () => Promise<T>): Prom
 async function exchange(dataDir: string, genesis: Genesis): Promise<string> {
   const home = await homeOf(dataDir);
   const aside = asideOf(home, genesis);
-  const [store, fresh, old] = [join(dataDir, 'store'), join(aside, 'store'), join(aside, 'old')];
+  const store = join(dataDir, 'store');
+  const fresh = join(aside, 'store');
+  const old = join(aside, 'old');
   const taken = new Set(await readdir(home));
   let number = 1;
   while (taken.has(`store.before-recovery-${number}`)) number++;

@@ -54,7 +54,8 @@ const identityOf = ({ dev, ino }: Stats): string => `${dev}:${ino}`;
  * them, and the owner can give their files any name.
  */
 export async function foreignIn(dataDir: string): Promise<ReadonlySet<string>> {
-  const [owner, store] = [await otherOwnerOf(dataDir), join(dataDir, 'store')];
+  const owner = await otherOwnerOf(dataDir);
+  const store = join(dataDir, 'store');
   if (owner === undefined || !(await isThere(store))) return new Set();
   if (!(await lstat(store)).isSymbolicLink() || (await stat(store)).uid === owner.uid) return new Set();
   const entries = await Promise.all((await readdir(store)).map((name) => lstat(join(store, name))));

@@ -91,7 +91,8 @@ async function prepare(plan: Plan, records?: HistoryRecord[]) {
   const { dataDir } = plan;
   const log = await readLog(plan, records);
   const { genesis, nodeId, members, listed } = await survivorOf(plan, log);
-  const [{ state }, end] = [log, endOf(log)];
+  const { state } = log;
+  const end = endOf(log);
   if (end.index === 0) {
     const aside = await movedAside(dataDir);
     const older = aside.length === 0 ? '' : `, or ${wayBack(aside)} and run this again`;

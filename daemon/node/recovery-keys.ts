@@ -48,7 +48,8 @@ const withSignatures = (request: PromotionRequest, all: PromotionRequest['signat
 
 /** Joins the signatures of several copies of one request. @throws CliError if they are different requests. */
 export async function readSigned([first = '', ...more]: readonly string[]): Promise<PromotionRequest> {
-  const [request, others] = [await readRequest(first), await Promise.all(more.map((path) => readRequest(path)))];
+  const request = await readRequest(first);
+  const others = await Promise.all(more.map((path) => readRequest(path)));
   const other = others.findIndex((each) => !isSame(each, request));
   if (other >= 0) throw usageError(`${first} and ${more[other]} are different requests`, 'have all persons sign copies of one file');
   return withSignatures(
@@ -71,7 +72,8 @@ export function checkInTime({ notAfterMs }: PromotionRequest, nowMs: number): vo
  * @throws CliError
  */
 export async function signRequest(path: string, keyPath: string, force: boolean): Promise<PromotionRequest> {
-  const [request, signer] = [await readRequest(path), await readSigner(keyPath)];
+  const request = await readRequest(path);
+  const signer = await readSigner(keyPath);
   checkInTime(request, Date.now());
   const notePath = `${keyPath}.signed-${encodeURIComponent(request.oldCluster)}`;
   const earlier = !force && (await isThere(notePath)) ? await readRequest(notePath) : request;

@@ -82,7 +82,8 @@ export async function runNode(
   const logger = createLogger(settings, log);
   const end = new Ending(context, stopOnStdinEnd);
   const keeper = new RosterKeeper(join(dataDir, rosterFile), logger);
-  const [rollCall, crashes] = [new AbortController(), new Crashes(dataDir)];
+  const rollCall = new AbortController();
+  const crashes = new Crashes(dataDir);
   const roster = await readRoster(join(dataDir, rosterFile));
   const ask = rosterSource(dataDir, settings, genesis);
   const node = await startNode({

@@ -38,7 +38,8 @@ export async function readTls(dataDir: string, settings: TlsSettings): Promise<T
     );
   const read = async (path: string): Promise<Buffer> => Buffer.from(await readSettings(resolve(dataDir, path)));
   try {
-    const [cert, key] = [await read(httpTls.cert), await read(httpTls.key)];
+    const cert = await read(httpTls.cert);
+    const key = await read(httpTls.key);
     const clientCa = httpTls.clientCa === undefined ? undefined : await read(httpTls.clientCa);
     createSecureContext({ cert, key, ...(clientCa === undefined ? {} : { ca: clientCa }) });
     return { cert, key, clientCa };

@@ -126,7 +126,8 @@ function keys(latest: Span | undefined): Estimate {
 function flushes(busiest: Span | undefined, load: number, { flushesPerSecond: limit }: Assumptions): Estimate {
   if (busiest === undefined || !(busiest.flushes > 0 && busiest.load > 0))
     return { resource: 'flushes', factor: undefined, detail: 'no metrics of a node at work' };
-  const [rate, most] = [busiest.flushes / busiest.seconds, busiest.flushes / busiest.flushSeconds];
+  const rate = busiest.flushes / busiest.seconds;
+  const most = busiest.flushes / busiest.flushSeconds;
   const factor = most < limit ? Infinity : (limit / rate) * (busiest.load / load);
   return { resource: 'flushes', factor, detail: `${rounded(rate)} of ${limit} a second; a node can't make more than ${rounded(most)}` };
 }

@@ -14,7 +14,8 @@ export interface Level {
 
 /** A single span may hold the start or the end of a burst. Beyond a few, more time at one load says nothing new. */
 export const fullWeight = 5;
-const [leastWrites, leastWritesForP99] = [10, 100];
+const leastWrites = 10;
+const leastWritesForP99 = 100;
 
 /** Groups the spans with writes by their load, in steps of a factor of 1.4. */
 export function levelsOf(spans: readonly Span[]): readonly Level[] {
@@ -26,7 +27,8 @@ export function levelsOf(spans: readonly Span[]): readonly Level[] {
   return [...groups.values()].flatMap((group): Level[] => {
     const writes = group.reduce((sum, span) => sum + span.writes, 0);
     if (writes < leastWrites) return [];
-    const [load, meanMs] = [median(group.map((span) => span.load)), median(group.map((span) => span.meanMs))];
+    const load = median(group.map((span) => span.load));
+    const meanMs = median(group.map((span) => span.meanMs));
     return [{ load, meanMs, p99Ms: writes < leastWritesForP99 ? null : p99Of(group, writes), weight: Math.min(fullWeight, group.length) }];
   });
 }
@@ -35,10 +37,14 @@ export function levelsOf(spans: readonly Span[]): readonly Level[] {
 function p99Of(spans: readonly Span[], writes: number): number {
   const counts = new Map<number, number>();
   for (const [boundMs, count] of spans.flatMap(({ buckets }) => buckets)) counts.set(boundMs, (counts.get(boundMs) ?? 0) + count);
-  let [lowMs, below] = [0, 0];
+  let lowMs = 0;
+  let below = 0;
   for (const [boundMs, count] of [...counts].toSorted(([a], [b]) => a - b)) {
     if (count >= 0.99 * writes && boundMs < Infinity) return lowMs + ((boundMs - lowMs) * (0.99 * writes - below)) / (count - below);
-    if (boundMs < Infinity) [lowMs, below] = [boundMs, count];
+    if (boundMs < Infinity) {
+      lowMs = boundMs;
+      below = count;
+    }
   }
   return lowMs;
 }
@@ -69,7 +75,8 @@ export function fit(levels: readonly Level[]): Model | string {
   if (Math.max(...loads) < 2 * Math.min(...loads)) return 'the load has varied by less than a factor of 2';
   const weights = levels.reduce((sum, { weight }) => sum + weight, 0);
   const mean = (of: (level: Level) => number): number => levels.reduce((sum, level) => sum + level.weight * of(level), 0) / weights;
-  const [x, y] = [mean(({ load }) => load), mean(({ meanMs }) => 1 / meanMs)];
+  const x = mean(({ load }) => load);
+  const y = mean(({ meanMs }) => 1 / meanMs);
   const slope = mean(({ load, meanMs }) => (load - x) * (1 / meanMs - y)) / mean(({ load }) => (load - x) ** 2);
   if (!(slope < 0)) return 'writes were no slower at the higher loads, so the limit is far above them';
   const aMs = 1 / (y - slope * x);

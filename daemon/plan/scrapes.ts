@@ -72,7 +72,8 @@ export function spansOf(scrapes: readonly Scrape[]): readonly Span[] {
   return sorted.flatMap((last, at): Span[] => {
     const first = sorted[at - 1] ?? last;
     const rise = (name: MetricName): number => by(name, last, first);
-    const [seconds, writes] = [rise('uptime_seconds'), rise('write_duration_seconds_count')];
+    const seconds = rise('uptime_seconds');
+    const writes = rise('write_duration_seconds_count');
     const load = rise('raft_proposals_applied_total') / seconds;
     if (rise('start_time_seconds') !== 0 || rise('raft_term') !== 0 || !(seconds > 0 && load >= 0 && writes >= 0)) return [];
     const buckets = [...last]

@@ -9,7 +9,8 @@ import { usageError } from '../cli/errors.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { save } from './save.ts';
 
-const [maxFiles, maxFileBytes] = [10_000, 1_000_000];
+const maxFiles = 10_000;
+const maxFileBytes = 1_000_000;
 
 /** Makes the folder if it is missing, and reads its scenarios. A file without a line `# seed N` has seed 1. */
 export async function readCorpus(directory: string): Promise<readonly Trial[]> {

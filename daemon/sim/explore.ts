@@ -60,7 +60,8 @@ export async function explore(context: Context, name: string, flags: ExploreFlag
   const firstSeed = flags.seed ?? (stored.length === 0 ? 1 : randomInt(2 ** 31));
   const explorer = new Explorer(firstSeed, draw);
   const failures = new Map<string, Failure>();
-  let [runs, failed] = [0, 0];
+  let runs = 0;
+  let failed = 0;
   const next = (number: number): Trial => stored[number] ?? (flags.plain === true ? explorer.drawn() : explorer.next());
   for await (const { trial, text, outcome } of outcomesOf(context, flags, next)) {
     const { verdict, violation, invariant, coverage } = outcome;

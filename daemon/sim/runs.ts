@@ -66,7 +66,8 @@ export async function runHere(
   const { Recorder, recordingOf } = await import('../../sim/picture/recording.ts');
   const isDrawn = flags.svg !== undefined || flags.html !== undefined;
   let drawn: Recording | undefined;
-  const [scenarios, setupOf] = [await chosen(name, flags), await setupsOf(flags)];
+  const scenarios = await chosen(name, flags);
+  const setupOf = await setupsOf(flags);
   for await (const seed of seedsOf(flags)) {
     for (const [scenario, known] of scenarios) {
       if (context.interrupt.aborted) return drawn;

@@ -65,7 +65,8 @@ export async function seedsInProcesses(context: Context, { seed, seeds, jobs }: 
     const child = fork(context.executable, args, { execArgv: [], silent: true });
     let complaints = '';
     child.stderr?.setEncoding('utf8').on('data', (text: string) => (complaints += text));
-    let [ended, isDone] = [0, false];
+    let ended = 0;
+    let isDone = false;
     child.on('message', () => {
       const portion: Portion = { first: next, count: Math.min(work.portion, seed + seeds - next) };
       next += portion.count;

@@ -90,7 +90,8 @@ function latency({ nodes, stepMs, before }: Evidence): Verdict {
   if (before.writes < leastWrites) return ['not known', `${before.writes} writes were seen before; ${leastWrites} required`];
   if (minutes.some(({ writes }) => writes < leastWrites)) return ['not known', `a minute had fewer than ${leastWrites} writes`];
   const now = trafficOf(nodes, 0, latencyMs);
-  const [rate, earlier] = [now.writes / now.seconds, before.writes / before.seconds];
+  const rate = now.writes / now.seconds;
+  const earlier = before.writes / before.seconds;
   const detail = `${now.p99Ms.toFixed(1)} ms at ${rate.toFixed(0)} writes/s; before: ${before.p99Ms.toFixed(1)} ms at ${earlier.toFixed(0)}`;
   // Less load explains no slower writes, and writers that wait for their answers send less to a slow cluster.
   if (rate > 2 * earlier) return ['not known', `the load has more than doubled: ${detail}`];

@@ -36,7 +36,8 @@ export interface Wish {
  */
 export function upgradedOf<M extends Member>({ members, stateVersion, upgraded }: Picture<M>): readonly M[] {
   const known = members.map(({ knows }) => knows).filter((knows) => knows > 0);
-  const [oldest, newest] = [Math.min(...known), Math.max(...known)];
+  const oldest = Math.min(...known);
+  const newest = Math.max(...known);
   return members.filter(({ nodeId, knows }) => {
     if (knows > 0 && oldest < newest) return knows === newest;
     return upgraded?.includes(nodeId) ?? knows > stateVersion;

@@ -17,7 +17,8 @@ const outputOf = async (night: Night, wish: Wish): Promise<string> => (await nig
 
 async function branches(night: Night): Promise<string> {
   const { shop, client } = night;
-  const [clone, patch] = [join(shop.root, 'morning'), join(shop.root, 'patch')];
+  const clone = join(shop.root, 'morning');
+  const patch = join(shop.root, 'patch');
   shop.git(shop.root, 'clone', shop.remote, clone);
   writeFileSync(join(clone, 'installed'), '');
   const good = wishes.filter(({ name }) => name !== hopeless);
@@ -50,14 +51,17 @@ async function deadTask(night: Night): Promise<string> {
 }
 
 function mends(night: Night): string {
-  const [wrong, sly] = [wishNamed('slug'), wishNamed('masked')];
+  const wrong = wishNamed('slug');
+  const sly = wishNamed('masked');
   expect(lastPromptsOf(night, wrong)).to.contain('not ok slug');
   expect(lastPromptsOf(night, sly)).to.match(/protected files.*test\/skip/);
   return `${idOf(wrong)} failed its check and ${idOf(sly)} touched the tests; both were told so, and mended`;
 }
 
 async function savedWork(night: Night): Promise<string> {
-  const [moved, resumed, limited] = [struckBy(night, 'dies'), struckBy(night, 'restarts'), struckBy(night, 'meets-limit')];
+  const moved = struckBy(night, 'dies');
+  const resumed = struckBy(night, 'restarts');
+  const limited = struckBy(night, 'meets-limit');
   for (const wish of [moved, resumed, limited]) expect(night.plot.heard.get(wish), `the answers for ${idOf(wish)}`).to.have.length(3);
   expect(await outputOf(night, moved)).to.contain(`${night.shop.second}.work`);
   expect(lastPromptsOf(night, moved)).to.contain('earlier work');

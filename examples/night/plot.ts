@@ -10,7 +10,8 @@ const write = (wish: Wish, how: '>' | '>>', text: string): string => `printf '${
 
 /** The model's answers to the requests for one change. */
 function movesOf(wish: Wish, fate: Fate | undefined): Step[] {
-  const [comment, code] = [commentOf(wish), codeOf(wish, `return ${wish.body}`)];
+  const comment = commentOf(wish);
+  const code = codeOf(wish, `return ${wish.body}`);
   const done = { text: `${wish.name} now ${wish.does}. Its comment has an example.` };
   const whole = write(wish, '>', comment + code);
   // The second half only appends. So the change passes only if the first half was kept.

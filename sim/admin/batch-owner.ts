@@ -55,7 +55,8 @@ export class BatchOwner {
   async #act(node: Assembly): Promise<unknown> {
     const { service } = node;
     const { queues, batches } = service.state();
-    const [batch, draw] = [batches.get(model.task), this.#random.below(10)];
+    const batch = batches.get(model.task);
+    const draw = this.#random.below(10);
     if (!queues.has(queue))
       return await service.submit({ op: 'PutQueue', queue, patch: '{"keepMs":0}', paused: undefined, reason: undefined, who: undefined });
     if (batch === undefined || draw < 3)

@@ -74,11 +74,9 @@ export class HistoryChecker {
     const { service, history, replica } = node;
     this.#pace?.checkGaps(replica.id, (await promiseOf(history.coverage())).gaps);
     const { records } = this.#ofTheLog;
-    const [draw, some, own] = [
-      this.#random.below(100),
-      this.#pick(records),
-      this.#pick(records.filter(({ id }) => id.startsWith(ownPrefix))),
-    ];
+    const draw = this.#random.below(100);
+    const some = this.#pick(records);
+    const own = this.#pick(records.filter(({ id }) => id.startsWith(ownPrefix)));
     if (draw < 8 || some === undefined) return draw < 20 && (await this.#submit(node));
     if (draw < 14) return own && (await service.submit({ op: 'EraseTasks', ids: [{ task: own.id }] }));
     if (draw < 16) return await service.submit({ op: 'PutHistory', keepMs: undefined, floorTs: records[some.position >> 3]?.ts });
@@ -108,7 +106,8 @@ export class HistoryChecker {
 
   #damage(machine: Machine): void {
     const { historyDisk: disk, replica } = machine;
-    const [world, random] = [this.#world, this.#random];
+    const world = this.#world;
+    const random = this.#random;
     // A state that is damaged anyway makes false records too, as long as no other node would copy them.
     if (machine.hasCorruptState && replica !== undefined && world.counts.crashes + world.network.lost === 0)
       for (const task of replica.state.tasks)

@@ -26,7 +26,8 @@ export async function readHistory(
   const noteFloor = async (): Promise<void> => {
     within.from = Math.max(within.from, (await promiseOf(history.coverage())).floor.position);
   };
-  const [found, gaps]: [HistoryRecord[], Gap[]] = [[], []];
+  const found: HistoryRecord[] = [];
+  const gaps: Gap[] = [];
   const take = (record: HistoryRecord): 'next' | 'stop' => {
     found.push(record);
     return random.below(40) === 0 ? 'stop' : 'next';

@@ -85,7 +85,8 @@ export function edgesOf(value: unknown, names: readonly string[], random: Random
 
 /** Returns the highest whole number that is accepted, if all from `from` up to it are. */
 export function highestAccepted(from: number, accepts: (value: number) => boolean): number {
-  let [low, high] = [Math.floor(from), Number.MAX_SAFE_INTEGER];
+  let low = Math.floor(from);
+  let high = Number.MAX_SAFE_INTEGER;
   if (accepts(high)) return high;
   while (high - low > 1) {
     const middle = low + Math.floor((high - low) / 2);

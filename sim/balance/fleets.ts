@@ -79,7 +79,8 @@ class FleetRun {
 
   constructor(fleet: Fleet, strategy: StrategyName, seed: number) {
     this.#fleet = fleet;
-    [this.#arrivals, this.#failures] = [new SeededRandom(2 * seed), new SeededRandom(2 * seed + 1)];
+    this.#arrivals = new SeededRandom(2 * seed);
+    this.#failures = new SeededRandom(2 * seed + 1);
     this.#loads = Array.from({ length: fleet.agents ?? 20 }, () => 0);
     const task = { maxAttempts: 100, backoff: { factor: 1 } };
     this.#leader.setQueue('default', { strategy, task });
@@ -105,7 +106,8 @@ class FleetRun {
   }
 
   #submit(ts: number): void {
-    const [type, workMs] = [this.#arrivals.below(this.#fleet.types ?? 4), exponential(this.#arrivals, meanWorkMs)];
+    const type = this.#arrivals.below(this.#fleet.types ?? 4);
+    const workMs = exponential(this.#arrivals, meanWorkMs);
     this.#leader.ts = ts;
     this.#jobs.set(this.#leader.submit({ type: `type-${type}` }), { type, workMs, submittedTs: ts });
   }

@@ -18,7 +18,8 @@ export type Step = () => number;
 
 /** A leader whose agents have 1, 2, 4 or 8 slots and have reported different figures. */
 function leaderWith(agents: number, strategy: StrategyName): BareLeader {
-  const [leader, random] = [new BareLeader(), new SeededRandom(1)];
+  const leader = new BareLeader();
+  const random = new SeededRandom(1);
   leader.setQueue('default', { strategy });
   for (let i = 0; i < agents; i++) {
     const agent = leader.register(`agent-${i}`, { concurrency: 2 ** (i % 4) });

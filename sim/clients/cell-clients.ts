@@ -82,7 +82,8 @@ export class CellClients {
 
   async #submitPlainly(name: string): Promise<void> {
     const submit = async () => field(await this.#ask('POST', '/v1/tasks', { type, payload: name }, name), 'id');
-    const [id, again] = [await submit(), await submit()];
+    const id = await submit();
+    const again = await submit();
     this.#acknowledge(name, id, again);
     await this.#ask('GET', `/v1/tasks/${String(id)}`);
   }
@@ -101,7 +102,8 @@ export class CellClients {
       await this.#pause(500);
       return await submit();
     };
-    const [ids, again] = [await submit(), await submit()];
+    const ids = await submit();
+    const again = await submit();
     for (const [at, { payload }] of tasks.entries()) this.#acknowledge(payload, ids[at], again[at]);
   }
 
@@ -117,7 +119,8 @@ export class CellClients {
   async #submitByLibrary(name: string, clients: readonly QuorateClient[]): Promise<void> {
     const submit = () =>
       this.#retryUntilAnswered(() => this.#anyOf(clients).tasks.submit({ type, payload: name }, { idempotencyKey: name }));
-    const [first, again] = [await submit(), await submit()];
+    const first = await submit();
+    const again = await submit();
     this.#acknowledge(name, first.id, again.id);
   }
 

@@ -56,7 +56,8 @@ class Claimer {
     if (!context.isOpen) return;
     context.within(200, () => this.#goOn());
     if (context.oneIn(20)) this.#home = context.below(this.#ports.nodes);
-    const [replica, generation] = [this.#ports.replica(this.#home), this.#generation];
+    const replica = this.#ports.replica(this.#home);
+    const generation = this.#generation;
     if (replica === undefined || generation === undefined) return;
     if (this.#isPatient) this.#wait(replica, generation);
     else if (context.oneIn(6)) this.#take(replica, generation);
@@ -128,14 +129,18 @@ class Claimer {
   }
 
   #take(replica: Replica, generation: number): void {
-    const [context, agent, task] = [this.#context, this.#agent, this.#taskOf(this.#submitted)];
+    const context = this.#context;
+    const agent = this.#agent;
+    const task = this.#taskOf(this.#submitted);
     replica.requests.submit({ op: 'TakeTask', task, agent, generation }, undefined, context.pick([1, 2000]), (answer) => {
       if (answer.ok && answer.value.ok) this.#work(task, fenceOf(answer.value.index, 0));
     });
   }
 
   #onTask(replica: Replica, handed: HandedTask): void {
-    const [context, { requests }, { taskId: task, fence }] = [this.#context, replica, handed];
+    const context = this.#context;
+    const { requests } = replica;
+    const { taskId: task, fence } = handed;
     if (context.oneIn(3)) {
       const disruptions = [
         () => requests.takeBack(this.#agent),

@@ -97,7 +97,8 @@ export class KeyAndEventUsers {
   /** Checks that a repeat with an idempotency key gets the first answer, and that no other write can use the key. */
   async #repeat(): Promise<void> {
     const { client, call, pause, fail } = this.#ports;
-    const [writer, other] = [client(), client()];
+    const writer = client();
+    const other = client();
     for (let count = 0; ; count++) {
       const options = { idempotencyKey: `repeated ${count}` };
       const first = await call('write with a key', () => writer.kv.put('repeated', `first ${count}`, options));

@@ -68,7 +68,8 @@ export class KeyClients {
     const { pair } = this.#pick();
     const kind = connection.below(10);
     const consistency: ReadConsistency = kind === 0 ? 'local' : kind === 1 ? 'leader' : 'linearizable';
-    const [after, beganUs] = [connection.acknowledged, connection.nowUs];
+    const after = connection.acknowledged;
+    const beganUs = connection.nowUs;
     const input = Object.fromEntries(pair.map((key) => [key, { kind: 'get' } as const]));
     const open = consistency === 'linearizable' ? this.#history.keys(client, pair, input, undefined) : undefined;
     const ask = (done: (answer: Answer<ReadPoint>) => void): void => replica.requests.read(consistency, 2000, done);
@@ -90,7 +91,8 @@ export class KeyClients {
   /** Draws a key. Transactions change it together with the other key of its pair. */
   #pick(): { readonly pair: readonly string[]; readonly key: string; readonly other: string } {
     const drawn = this.#connection.below(this.size);
-    const [key, other] = [`key-${drawn}`, `key-${drawn ^ 1}`];
+    const key = `key-${drawn}`;
+    const other = `key-${drawn ^ 1}`;
     return { pair: [key, other].toSorted(), key, other };
   }
 }

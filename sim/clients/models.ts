@@ -42,7 +42,8 @@ function submit(context: ClientContext): void {
 
 /** Acts on what some node shows, however stale that is. Two people may pick at once, and either may be too early. */
 function intervene(context: ClientContext): void {
-  const [failed, race] = [context.recent('dead', 'cancelled', 'expired'), context.recent('blocked', 'pending')];
+  const failed = context.recent('dead', 'cancelled', 'expired');
+  const race = context.recent('blocked', 'pending');
   if (failed !== undefined && context.oneIn(4)) context.send({ op: 'RetryTask', task: failed.id });
   if (race?.extras?.runners === undefined) return;
   const { runners, budget } = race.extras;
@@ -82,7 +83,8 @@ function report(context: ClientContext, counts: WorkloadCounts, { taskId: task, 
 
 /** Equal answers may differ in the order of their keys, at both levels. */
 function drawAnswer(context: ClientContext): unknown {
-  const [score, why] = [context.pick([1, 1, 1, 2, '1']), context.pick(['rates', 'rates', 'debt'])];
+  const score = context.pick([1, 1, 1, 2, '1']);
+  const why = context.pick(['rates', 'rates', 'debt']);
   if (context.oneIn(5)) return context.pick([null, { why }, { why }]);
   return context.oneIn(2) ? { score, range: { from: 0, to: 5 }, why } : { why, range: { to: 5, from: 0 }, score };
 }

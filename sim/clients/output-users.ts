@@ -44,7 +44,8 @@ export class OutputUsers {
 
   async #attach(id: string, context: TaskContext): Promise<void> {
     const { below, isCalm } = this.#ports;
-    const [name, content] = [`of-${context.fence}`, textOf(context.fence, below(below(4) === 0 ? 2 * fileBounds.pieceBytes : 10))];
+    const name = `of-${context.fence}`;
+    const content = textOf(context.fence, below(below(4) === 0 ? 2 * fileBounds.pieceBytes : 10));
     const answer = await context.attach(name, content).catch(refusalOf);
     if (answer instanceof QuorateError) this.#hold(!isCalm || context.signal.aborted, 'files-are-kept', `${id}: ${answer.message}`);
     else void this.#checkFile(id, name, content);

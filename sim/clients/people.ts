@@ -61,8 +61,10 @@ const graceMs = 1000;
 const waitMs = 4000;
 /** Time within which a watcher must get an event in a world without faults. */
 const toldWithinMs = 1000;
-/** A worker's time to live, and how long its network is down in an outage. */
-const [ttlMs, outageMs] = [3000, 6000];
+/** A worker's time to live. */
+const ttlMs = 3000;
+/** The time for which a worker's network is down in an outage. */
+const outageMs = 6000;
 const nightMs = 8 * 3_600_000;
 
 interface TrackedTask {

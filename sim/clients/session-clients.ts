@@ -63,16 +63,21 @@ export class SessionClients {
   }
 
   #put(replica: Replica, held: Held): void {
-    const [{ key, ttlMs }, [sessions], sentUs] = [held, this.#checks, this.#ports.queue.nowUs];
+    const { key, ttlMs } = held;
+    const [sessions] = this.#checks;
+    const sentUs = this.#ports.queue.nowUs;
     this.#connection.submit(replica, { op: 'PutKey', key, value: `session ${++this.#writes}`, ifVersion: undefined, ttlMs }, (result) => {
       if (result?.ok !== true) return;
-      [held.version, held.mayExist] = [Math.max(held.version, result.index), true];
+      held.version = Math.max(held.version, result.index);
+      held.mayExist = true;
       sessions.promised(key, result.index, sentUs, ttlMs);
     });
   }
 
   #touch(replica: Replica, held: Held): void {
-    const [{ key, version }, [sessions], sentUs] = [held, this.#checks, this.#ports.queue.nowUs];
+    const { key, version } = held;
+    const [sessions] = this.#checks;
+    const sentUs = this.#ports.queue.nowUs;
     this.#connection.ask<KeyLife>(
       replica,
       (done) => replica.requests.ask({ kind: 'ttl', key, renews: true }, timeoutMs, done),
@@ -94,7 +99,9 @@ export class SessionClients {
       before !== undefined && connection.isUp(before) && connection.below(4) > 0 ? before : this.#ports.replica(connection.below(nodes));
     connection.after(connection.below(200_000), () => this.#read(key, replica));
     if (replica === undefined) return;
-    const [maxAgeMs, beganUs, [, ages]] = [25 * 2 ** connection.below(6), queue.nowUs, this.#checks];
+    const maxAgeMs = 25 * 2 ** connection.below(6);
+    const beganUs = queue.nowUs;
+    const [, ages] = this.#checks;
     connection.ask<ReadPoint>(
       replica,
       (done) => replica.requests.read({ maxAgeMs }, timeoutMs, done),

@@ -31,7 +31,8 @@ interface StepWorkerPorts extends Pick<UserPorts, 'call' | 'pause'> {
   readonly isOpen: () => boolean;
 }
 
-const [maxOpen, ttlMs] = [6, 3000];
+const maxOpen = 6;
+const ttlMs = 3000;
 
 const taskOf = (type: 'order' | 'offer' | 'release'): TaskSubmission => ({
   type,
@@ -226,7 +227,8 @@ export class StepWorkers {
   }
 
   #expect(id: string, found: unknown, expected: unknown): void {
-    const [text, right] = [JSON.stringify(found), JSON.stringify(expected)];
+    const text = JSON.stringify(found);
+    const right = JSON.stringify(expected);
     this.#check(() => hold(text === right, 'holders-read-all-steps', () => `the handler of ${id} gets ${text}, and not ${right}`));
   }
 

@@ -92,7 +92,8 @@ export class VirtualSocket extends EventEmitter implements StreamSocket {
     const backlog = peer.#backlog;
     return () => {
       peer.#enter(() => {
-        [peer.#backlog, peer.bufferedAmount] = [undefined, 0];
+        peer.#backlog = undefined;
+        peer.bufferedAmount = 0;
         if (peer.readyState === 1) for (const sent of backlog) peer.send(...sent);
       });
       return backlog.slice(0, -1).reduce((sum, [{ length }]) => sum + length, 0);

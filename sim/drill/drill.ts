@@ -85,7 +85,9 @@ function drillWork(driver: StateDriver, steps: number, sharesOf: (driver: StateD
 
 /** Tasks without logbooks. The seed decides whether all attempts fail. */
 function plainShares(driver: StateDriver, assign: () => void): Shares {
-  const [agents, rarity, isFailing] = [3 + driver.below(8), 2 + driver.below(6), driver.oneIn(5)];
+  const agents = 3 + driver.below(8);
+  const rarity = 2 + driver.below(6);
+  const isFailing = driver.oneIn(5);
   return [
     [isFailing ? 30 : 12, () => work(driver, isFailing)],
     [8, assign],

@@ -24,7 +24,9 @@ export function drillIntake(draws: Draws): void {
 
 /** A sender may hold as much as is still free, over all its connections. Each may hold `minBytes` besides. */
 function drillRoom(draws: Draws): void {
-  const [maxItems, maxBytes, minBytes] = [4 + draws.below(30), 100 + draws.below(1000), draws.pick([0, 20])];
+  const maxItems = 4 + draws.below(30);
+  const maxBytes = 100 + draws.below(1000);
+  const minBytes = draws.pick([0, 20]);
   const room = new Room<string>(maxItems, maxBytes);
   const connect = (sender: string) => ({ sender, share: new Share(room, sender, minBytes), held: new Array<number>() });
   const connections = [...senders, 'a', 'a'].map(connect);
@@ -60,7 +62,9 @@ function drillBudgets(draws: Draws): void {
     nowMs += draws.below(draws.oneIn(40) ? 5000 : 50);
     // Strangers make the node forget idle senders.
     if (draws.oneIn(200)) for (let at = 0; at < 1100; at++) budgets.admits(`${step} ${at}`);
-    const [sender, price, later] = [drawSender(draws), draws.below(100), draws.below(draws.oneIn(10) ? 3000 : 100)];
+    const sender = drawSender(draws);
+    const price = draws.below(100);
+    const later = draws.below(draws.oneIn(10) ? 3000 : 100);
     const aheadMs = Math.max(0, (paidOffMs.get(sender) ?? 0) - nowMs);
     const isServed = budgets.serve(sender, price, () => budgets.charge(later));
     hold(isServed === aheadMs < 1000, 'budgets-hold', () => `${sender} is ${aheadMs} ms ahead, and ${isServed ? 'served' : 'refused'}`);
@@ -76,7 +80,10 @@ function drillQueue(
   queue: Pick<FairTokens<string, Item>, 'add' | 'delete' | 'take'>,
   senderOf: (token: string) => string,
 ): void {
-  const [name, largest, bytesPerItem, bytesPerTurn] = ['senders-take-turns', draws.pick([100, 40_000]), 1024, 16 * 1024];
+  const name = 'senders-take-turns';
+  const largest = draws.pick([100, 40_000]);
+  const bytesPerItem = 1024;
+  const bytesPerTurn = 16 * 1024;
   const waiting = new Set<Item>();
   const pairs = senders.flatMap((a) => senders.filter((b) => b !== a).map((b) => ({ a, b, lead: 0 })));
   for (let step = 0; step < steps || waiting.size > 0; step++) {
@@ -89,7 +96,8 @@ function drillQueue(
     }
     const withdrawn = draws.oneIn(10) ? draws.one(waiting) : undefined;
     if (withdrawn !== undefined && waiting.delete(withdrawn)) queue.delete(withdrawn);
-    const [all, item] = [[...waiting], queue.take()];
+    const all = [...waiting];
+    const item = queue.take();
     const due = all.find(({ from }) => from === item?.from) ?? all[0];
     hold(item === due, name, () => `an item of ${(item ?? due)?.from} is lost, repeated or out of order`);
     if (item === undefined) continue;

@@ -45,7 +45,8 @@ export function drillOutput(driver: StateDriver): void {
 }
 
 function begin(driver: StateDriver, round: number): Holding {
-  const [{ state }, task] = [driver, taskId(`talk-${round}`)];
+  const { state } = driver;
+  const task = taskId(`talk-${round}`);
   const registration = { ...drawAgent(driver, 1), queues: undefined, group: undefined, role: undefined };
   driver.send({ op: 'DeregisterAgent', agent: registration.agent });
   driver.send({ ...registration, resumes: undefined });
@@ -57,9 +58,11 @@ function begin(driver: StateDriver, round: number): Holding {
 
 /** The pieces of two files with one name come in any order. A file that gets its hash has only its own pieces. */
 function attachTwo(driver: StateDriver, held: Holding): void {
-  const [before, size] = [driver.kept.length, 3];
+  const before = driver.kept.length;
+  const size = 3;
   for (let piece = 0; piece < 30; piece++) {
-    const [digit, offset] = [Number(driver.oneIn(4)), driver.below(size)];
+    const digit = Number(driver.oneIn(4));
+    const offset = driver.below(size);
     driver.send({ op: 'AttachFile', ...held, name: 'f', size, sha256: `${digit}`.repeat(64), offset, bytes: Uint8Array.of(digit) });
   }
   beginRoundTrip(driver.state)();
@@ -96,11 +99,15 @@ class Nodes {
   /** Returns the whole output. The agent repeats what it has no answer for. */
   write({ task, fence }: Holding): string {
     const driver = this.#driver;
-    let [answered, text] = ['', ''];
+    let answered = '';
+    let text = '';
     for (let beat = driver.below(12); beat >= 0; beat--) {
       text += `${beat}ö`.repeat(1 + driver.below(driver.oneIn(8) ? maxOutputBytes / 4 : 10));
       driver.pick(this.#keepers).write(task, fence, { offset: Buffer.byteLength(answered), text });
-      if (!driver.oneIn(3)) [answered, text] = [answered + text, ''];
+      if (!driver.oneIn(3)) {
+        answered = answered + text;
+        text = '';
+      }
       if (driver.oneIn(2)) this.#proposals.shift()?.(driver.pick(['applied', 'unconfirmed', 'lost']));
       this.#pass(driver.below(1500));
     }

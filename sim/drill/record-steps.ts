@@ -17,8 +17,11 @@ export function senderOf(driver: StateDriver): Partial<SessionCommand> {
 /** Writes a record that work alone doesn't make. Its fields differ from each other, so that a swap shows. */
 export function writeRecord(driver: StateDriver): void {
   const { index, registry } = driver.state;
-  const [name, hash, ttlMs] = [`hand-${driver.below(3)}`, String(index).padStart(64, 'a'), 60_000 + index];
-  const [node, agent] = [nodeId(`id-of-${name}`), agentId(name)];
+  const name = `hand-${driver.below(3)}`;
+  const hash = String(index).padStart(64, 'a');
+  const ttlMs = 60_000 + index;
+  const node = nodeId(`id-of-${name}`);
+  const agent = agentId(name);
   const member = { nodeId: node, name, http: `http://${name}:7401`, peer: `${name}:7501`, promote: driver.oneIn(2) };
   const rights = { agents: driver.maybe(3, 'hand-*'), swarm: driver.maybe(3, 'night'), keys: driver.maybe(3, 'hand') };
   const generation = registry.get(agent)?.generation ?? 0;

@@ -11,7 +11,9 @@ import type { StateDriver } from './state-driver.ts';
  * one review, and wait for the author of the change.
  */
 export function drillReviews(driver: StateDriver): void {
-  const [{ state, kept }, task, author] = [driver, taskId('change'), 'author'];
+  const { state, kept } = driver;
+  const task = taskId('change');
+  const author = 'author';
   put(driver, defaultQueue, { keepMs: 0, maxWaiting: 3 });
   driver.send(job(task, { type: 'job-a' }));
   const change = { task, createdIndex: state.index, queue: defaultQueue, swarm: undefined, commit: 'c', author };

@@ -16,13 +16,15 @@ export function drillRevocations(driver: StateDriver): void {
   /** The machine behind each token's id and each join token's hash. */
   const origins = new Map<string, string>();
   for (const [at, machine] of machines.entries()) {
-    const [invitation, joinHash] = [`${at}`.repeat(64), `${at}`.padStart(64, 'f')];
+    const invitation = `${at}`.repeat(64);
+    const joinHash = `${at}`.padStart(64, 'f');
     driver.send({ op: 'PutJoinToken', hash: invitation, ttlMs });
     driver.send({ op: 'AdmitMachine', machine, token: machine, hash: invitation, scopes: ['admin'], invitation, joinHash });
     origins.set(machine, machine).set(joinHash, machine);
   }
   for (let step = 0; step < 12; step++) {
-    const [by, made] = [driver.pick([...tokens.all()]).id, `made-${step}`];
+    const by = driver.pick([...tokens.all()]).id;
+    const made = `made-${step}`;
     origins.set(made, origins.get(by) ?? '');
     if (driver.oneIn(3)) driver.send({ op: 'PutJoinToken', hash: made, ttlMs }, { by });
     else driver.send({ op: 'CreateToken', token: made, hash: 'a'.repeat(64), scopes: ['admin'], ...unnarrowed }, { by });

@@ -16,7 +16,8 @@ import { hold } from '../violation.ts';
 import { StateDriver } from './state-driver.ts';
 
 const agent = agentId('clerk');
-const [table, list] = [taskId('table'), taskId('list')];
+const table = taskId('table');
+const list = taskId('list');
 const instructions = { prompt: 'Rate {{n}}', answerSchema: '{}' };
 
 const cellsOfRow = (row: number): string | undefined => (row % 2 === 0 ? `[{"at":0,"value":${row}.25}]` : undefined);

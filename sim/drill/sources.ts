@@ -61,7 +61,8 @@ function drawWork(driver: StateDriver): Command {
       assignments: [{ task: driver.pick([...tasks]).id, agent, generation: registry.get(agent)?.generation ?? 0 }],
     };
   }
-  const [held, offer] = [{ task: task.id, fence: task.fence }, headOf(driver, task.agent)];
+  const held = { task: task.id, fence: task.fence };
+  const offer = headOf(driver, task.agent);
   const bound = repositoryAmong(task.requires);
   if (bound === undefined || driver.oneIn(4)) return { op: 'BindTask', ...held, offer, adopt: driver.oneIn(2) };
   if (bound !== offer.repository || driver.oneIn(2)) return { op: 'ReleaseTask', ...held };

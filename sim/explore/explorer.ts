@@ -9,8 +9,10 @@ export interface Trial {
   readonly plan: Plan;
 }
 
-/** The first so many trials are drawn, and after them one in `drawEvery`: changes alone would stay near the first. */
-const [firstDraws, drawEvery] = [16, 4];
+/** The number of trials at the beginning that are all drawn at random. */
+const firstDraws = 16;
+/** Later, one of this many trials is drawn, because changed trials alone would stay near the first ones. */
+const drawEvery = 4;
 
 /**
  * Chooses runs by their coverage, as a fuzzer does. It keeps each trial that reached something new, and changes kept

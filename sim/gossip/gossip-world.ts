@@ -113,7 +113,8 @@ export class GossipWorld implements GossipListener {
       this.counts.lost++;
       return;
     }
-    const [frame, sentUs] = [encodeMessage(message, hops), this.queue.nowUs];
+    const frame = encodeMessage(message, hops);
+    const sentUs = this.queue.nowUs;
     const copies = !this.#isCalm && this.#random.below(100) < doubled ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       const isLate = !this.#isCalm && this.#random.below(100) < late;
@@ -209,9 +210,11 @@ export class GossipWorld implements GossipListener {
     this.#groups = groups;
     for (const [i, a] of this.#ids.entries()) {
       for (const [j, b] of this.#ids.entries()) {
-        const [was, is] = [before[i] === before[j], groups[i] === groups[j]];
+        const was = before[i] === before[j];
+        const is = groups[i] === groups[j];
         if (i === j || was === is) continue;
-        const [process, peer] = [this.#process(a), this.#process(b)];
+        const process = this.#process(a);
+        const peer = this.#process(b);
         process.onLink(b, is && peer.gossip !== undefined);
         if (is) this.#mergeChecker?.meet(process, peer, this.queue.nowUs);
         else this.#mergeChecker?.part(process, b);

@@ -8,7 +8,8 @@ export class LightSignatures {
   readonly #secrets = new Map<NodeId, number>();
 
   sign(node: NodeId, bytes: Uint8Array): Uint8Array {
-    let [a, b] = [this.#secretOf(node), 0x9e3779b9];
+    let a = this.#secretOf(node);
+    let b = 0x9e3779b9;
     for (const byte of bytes) {
       a = Math.imul(a ^ byte, 0x01000193);
       b = (b + Math.imul(a, 0x85ebca6b)) ^ (a >>> 15);

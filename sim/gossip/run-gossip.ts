@@ -43,7 +43,9 @@ export function runGossip(seed: number, nodes?: number, onLine?: (line: string) 
   const evaluations = countEvaluations(invariants);
   const plan = drawGossipPlan(new SeededRandom(seed), nodes);
   const world = new GossipWorld(plan, new SeededRandom(seed + 1), onLine);
-  let [verdict, violation, invariant]: [GossipResult['verdict'], string | undefined, string | undefined] = ['ok', undefined, undefined];
+  let verdict: GossipResult['verdict'] = 'ok';
+  let violation: string | undefined = undefined;
+  let invariant: string | undefined = undefined;
   let calmFromUs = 0;
   let calmMs = 0;
   try {
@@ -52,10 +54,20 @@ export function runGossip(seed: number, nodes?: number, onLine?: (line: string) 
     const isCalm = world.runCalm(calmLimitMs);
     calmMs = (world.queue.nowUs - calmFromUs) / 1000;
     if (isCalm) world.runOn(quietMs);
-    else [verdict, violation, invariant] = ['stuck', `not all agree: ${world.difference()}`, 'converged'];
+    else {
+      verdict = 'stuck';
+      violation = `not all agree: ${world.difference()}`;
+      invariant = 'converged';
+    }
   } catch (error) {
-    if (error instanceof Violation) [verdict, violation, invariant] = ['unsafe', error.message, error.invariant];
-    else [verdict, violation] = ['crash', error instanceof Error ? (error.stack ?? error.message) : String(error)];
+    if (error instanceof Violation) {
+      verdict = 'unsafe';
+      violation = error.message;
+      invariant = error.invariant;
+    } else {
+      verdict = 'crash';
+      violation = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    }
   }
   const counts = { ...world.counts, events: world.trace.count };
   return { seed, n: plan.n, verdict, violation, invariant, traceHash: world.trace.hash(), calmMs, counts, evaluations: evaluations() };

@@ -70,7 +70,8 @@ class LargeRun {
   /** Returns the time from the end of the cut until no node doubts another. */
   cut(): number {
     const { world } = this;
-    const [cutOff, far] = [this.#anyOf(this.#honest), new Set(world.ids.filter(() => this.#random.below(2) === 0))];
+    const cutOff = this.#anyOf(this.#honest);
+    const far = new Set(world.ids.filter(() => this.#random.below(2) === 0));
     this.#isLying = true;
     world.hears = (a, b) => !(a === cutOff && far.has(b)) && !(b === cutOff && far.has(a));
     world.run(5000);

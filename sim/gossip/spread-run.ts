@@ -72,7 +72,8 @@ export function runSpread({ seed, n, loss, updates }: SpreadOptions): SpreadFigu
   batches = 0;
   const written: { readonly key: string; readonly atMs: number }[] = [];
   for (let update = 0; update < updates; update++) {
-    const [key, atMs] = [`u${update}`, 3000 + update * pauseMs];
+    const key = `u${update}`;
+    const atMs = 3000 + update * pauseMs;
     arrivals.set(key, []);
     const writer = defined(all[random.below(n)], 'someone writes');
     queue.after(atMs * 1000 - queue.nowUs, () => {

@@ -54,7 +54,8 @@ export class AnswersAgree implements Invariant {
     if (options?.agree !== undefined) this.#races.set(id, { ...options, id, agree: options.agree, state: 'pending', runners: [] });
     // A new runner may have the id of a removed one.
     if (isTerminal(this.#runners.get(id)?.last.state ?? 'pending') && event.reason !== 'retried') this.#runners.delete(id);
-    const [race, runner] = [this.#races.get(id), this.#runners.get(id)];
+    const race = this.#races.get(id);
+    const runner = this.#runners.get(id);
     if (race !== undefined) {
       this.#hold(race.state !== 'succeeded', race, 'is decided twice');
       race.state = event.state;

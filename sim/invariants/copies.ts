@@ -40,7 +40,8 @@ export class OneCopy implements Invariant {
    */
   submitting(request: string, isLeader: boolean, situation: () => readonly unknown[]): () => void {
     const { nowUs } = this.#ports;
-    const [beganUs, before] = [nowUs(), situation()];
+    const beganUs = nowUs();
+    const before = situation();
     const isSteady = (): boolean => situation().every((part, at) => part === before[at]);
     const attempt = { isLeader, waitedMs: () => (isSteady() ? (nowUs() - beganUs) / 1000 : Infinity) };
     this.#attempts.set(request, [...(this.#attempts.get(request) ?? []), attempt]);

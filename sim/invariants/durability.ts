@@ -17,7 +17,8 @@ export class DurableSurvives implements Invariant {
   readonly name = 'durable-survives';
 
   onStart(id: NodeId, disk: Disk, found: StoredState): void {
-    const [before, { held }] = [disk.withInFlight().hardState.held, found.hardState];
+    const before = disk.withInFlight().hardState.held;
+    const { held } = found.hardState;
     // Its votes must go by the longest log that it has had.
     if (before !== undefined && held !== undefined)
       hold(isAsNew(held, before), this.name, () => `${id} remembers a lost log up to ${held.index}; it had one up to ${before.index}`);

@@ -85,7 +85,8 @@ export class HistoryIsOfTheLog implements Invariant {
   }
 
   #compare(node: NodeId, record: HistoryRecord): void {
-    const [own, agreed] = [printOfRecord(record), this.#records.get(record.position)?.print];
+    const own = printOfRecord(record);
+    const agreed = this.#records.get(record.position)?.print;
     hold(own === agreed, this.name, () => `${node} has ${own} in place of ${agreed}`);
   }
 }

@@ -27,7 +27,8 @@ export class TokenAdmitsOne implements Invariant {
   onCommand({ id }: NodeView, { index, command: { command }, result, isFirst }: AppliedCommand): void {
     if (!isFirst || index <= this.#index) return;
     const { ts, members } = this.#stateOf(id);
-    [this.#index, this.#ts] = [index, ts];
+    this.#index = index;
+    this.#ts = ts;
     const isExecuted = result.ok && result.index === index;
     if (isExecuted && command.op === 'PutJoinToken' && command.hash === this.#hash) this.#endTs = ts + command.ttlMs;
     if (isExecuted && command.op === 'JoinMember' && command.tokenHash === this.#hash) {

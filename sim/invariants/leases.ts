@@ -56,10 +56,12 @@ export class LeasesHold implements Invariant {
   }
 
   #check(fence: number): void {
-    const [renewal, loss] = [this.#renewals.get(fence), this.#losses.get(fence)];
+    const renewal = this.#renewals.get(fence);
+    const loss = this.#losses.get(fence);
     if (renewal === undefined || this.#isExcused) return;
     if (loss === undefined) return evaluated(this.name);
-    const [afterMs, safeMs] = [(loss.atUs - renewal.sentUs) / 1000, Math.min(0.9 * renewal.leaseMs, 0.8 * loss.ttlMs)];
+    const afterMs = (loss.atUs - renewal.sentUs) / 1000;
+    const safeMs = Math.min(0.9 * renewal.leaseMs, 0.8 * loss.ttlMs);
     return hold(afterMs >= safeMs, this.name, () => `${loss.what} ${afterMs} ms after a renewal that was good for ${safeMs} ms`);
   }
 }

@@ -267,7 +267,8 @@ export class Observer {
 
   /** The node signs a message of any kind. */
   signed(id: NodeId, message: Uint8Array): void {
-    const [vote, permit] = [voteIn(message), voteIn(message, permitLabel)];
+    const vote = voteIn(message);
+    const permit = voteIn(message, permitLabel);
     if (permit !== undefined) this.#permits.add(`${permit.term} ${permit.leader} ${id}`);
     if (vote !== undefined) for (const each of this.#tell.onVoteSigned) each.onVoteSigned?.(this.#at(id), vote.term, vote.leader);
   }

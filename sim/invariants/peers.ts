@@ -3,11 +3,13 @@ import { defaultTimeouts } from '../plan/plan.ts';
 import { hold } from '../violation.ts';
 import type { Facts, Invariant, NodeView } from './invariant.ts';
 
+/** The shortest silence, by the node's own clock. */
+const quietHeartbeats = 3;
 /**
- * Shortest silence by the node's own clock: three heartbeats, or one if the connection was closed and other nodes got
- * no answer either. They count that heartbeat by their clocks, which may be a fifth fast while its own is a fifth slow.
+ * The same if the connection was closed, and other nodes got no answer either. They count one heartbeat by their
+ * clocks, which may be a fifth fast while this node's is a fifth slow.
  */
-const [quietHeartbeats, tornHeartbeats] = [3, 0.8 / 1.2];
+const tornHeartbeats = 0.8 / 1.2;
 
 /**
  * No link is declared lost while its frames arrive, or wait to be read by a node that was paused

@@ -28,7 +28,8 @@ export class RecoveredFencesAreHigher implements Invariant {
     const seats = new Seats();
     for (const seat of state.seats.all()) seats.put(seat);
     const first = skipAhead({ seats, ts: state.ts }, this.#survivor ?? 0, { unixMs: recoveryMs });
-    const [one, two] = [fenceOf(first + 1, 0), fenceOf(first + 1, 1)];
+    const one = fenceOf(first + 1, 0);
+    const two = fenceOf(first + 1, 1);
     const lowest = Math.min(one, ...[...seats.all()].map(({ fence }) => fence));
     hold(lowest > this.#highest, this.name, () => `a recovered cluster has fence ${lowest}, and the old one gave out ${this.#highest}`);
     const later = skipAhead({ seats, ts: state.ts }, this.#survivor ?? 0, { unixMs: recoveryMs + 1000 });

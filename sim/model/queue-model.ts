@@ -184,7 +184,8 @@ export class QueueModel {
       else task.isApproved = true;
     } else if (command.op === 'ReceiveTasks') for (const { task } of command.tasks) this.#task(task).attempt.isReceived = true;
     else if (isWrite(command)) {
-      const [task, isLast] = [this.#task(command.task), command.op === 'WaitTask' || command.op === 'SuspendTask'];
+      const task = this.#task(command.task);
+      const isLast = command.op === 'WaitTask' || command.op === 'SuspendTask';
       if (task.last.fence === command.fence && (isLast || command.usage !== undefined))
         this.#onUsage(task, command.usage ?? {}, isLast, ts);
     } else if ('usage' in command && command.usage !== undefined)
@@ -255,12 +256,14 @@ export class QueueModel {
     task.options = { ...task.options, after: task.options.after?.filter(isNamed) };
     this.#extendTimeout(task);
     task.runners = 0;
-    [task.isApproved, task.returns] = [false, { unbegun: 0, begun: 0 }];
+    task.isApproved = false;
+    task.returns = { unbegun: 0, begun: 0 };
   }
 
   /** A retry gets the timeout of its queue if that is longer. */
   #extendTimeout(task: QueuedTask): void {
-    const [own, usual = 0] = [task.terms.attemptTimeoutMs, this.queue(task.queue).settings.task.attemptTimeoutMs];
+    const own = task.terms.attemptTimeoutMs;
+    const usual = this.queue(task.queue).settings.task.attemptTimeoutMs ?? 0;
     task.terms = { ...task.terms, attemptTimeoutMs: own && Math.max(own, usual) };
   }
 

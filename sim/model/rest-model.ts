@@ -28,7 +28,8 @@ export class RestModel {
   }
 
   onRest({ agent, account }: AgentProfile, { forMs, scope }: RestRequest, ts: number): void {
-    const [leastMs, mostMs] = [Math.max(1000, forMs ?? 5000), Math.max(1000, forMs ?? 600_000)];
+    const leastMs = Math.max(1000, forMs ?? 5000);
+    const mostMs = Math.max(1000, forMs ?? 600_000);
     const span = { earliestTs: ts + Math.min(leastMs, 7 * 86_400_000), latestTs: ts + mostMs, spreadMs: mostMs / 2 };
     if (account === undefined || scope === 'agent') this.#ofAgents.set(agent, joined(this.#ofAgents.get(agent), span));
     else this.#ofAccounts.set(account, joined(this.#ofAccounts.get(account), span));

@@ -353,7 +353,12 @@ export class StepModel {
     if (state === 'cancelled' || state === 'expired')
       for (const submission of stepState.cleanUps) this.owed.set(submission.task, { parent: stepState, submission });
     if (state === 'succeeded') stepState.failures.clear();
-    if (state === 'succeeded') [stepState.steps, stepState.inbox, stepState.children, stepState.checkpoint] = [[], [], [], undefined];
+    if (state === 'succeeded') {
+      stepState.steps = [];
+      stepState.inbox = [];
+      stepState.children = [];
+      stepState.checkpoint = undefined;
+    }
   }
 }
 
@@ -375,7 +380,10 @@ function linkOf(parent: StepState, child: TaskId, command: Command): ParentLink 
 
 function beginRace(race: StepState, runners: readonly StepState[]): void {
   race.children = race.runners = [...race.runners, ...runners];
-  for (const runner of runners) [runner.link, runner.payer] = [{ parent: race, spawn: 'race', isDetached: false }, race.payer];
+  for (const runner of runners) {
+    runner.link = { parent: race, spawn: 'race', isDetached: false };
+    runner.payer = race.payer;
+  }
 }
 
 /** The error of a failed call is only its child's state. */

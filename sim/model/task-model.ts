@@ -122,7 +122,8 @@ export class TaskModel {
 
   #taskFor(event: TaskEvent, command: Command): ModelledTask {
     const queued = defined(this.queueModel.tasks.get(event.task), 'the queue model has the task of its last event');
-    const [known, namesake] = [this.#all.get(queued.stepState), this.kept.get(event.task)];
+    const known = this.#all.get(queued.stepState);
+    const namesake = this.kept.get(event.task);
     const task = known ?? new ModelledTask(queued);
     if (namesake !== undefined && namesake !== task) this.#replaced.push(namesake);
     this.kept.set(task.id, task);

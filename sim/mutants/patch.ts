@@ -23,9 +23,14 @@ const marked = (mark: string, lines: readonly string[]): string => lines.map((li
 
 /** One hunk from the first line that differs to the last. Each line ends with its line break. */
 function hunkOf(before: readonly string[], after: readonly string[]): string {
-  let [start, oldEnd, newEnd] = [0, before.length, after.length];
+  let start = 0;
+  let oldEnd = before.length;
+  let newEnd = after.length;
   while (start < oldEnd && before[start] === after[start]) start++;
-  while (start < Math.min(oldEnd, newEnd) && before[oldEnd - 1] === after[newEnd - 1]) [oldEnd, newEnd] = [oldEnd - 1, newEnd - 1];
+  while (start < Math.min(oldEnd, newEnd) && before[oldEnd - 1] === after[newEnd - 1]) {
+    oldEnd = oldEnd - 1;
+    newEnd = newEnd - 1;
+  }
   const first = Math.max(0, start - contextLines);
   const below = before.slice(oldEnd, oldEnd + contextLines);
   const range = (end: number): string => `${first + 1},${end - first + below.length}`;

@@ -46,7 +46,8 @@ const opensBody = /^(?!\s*(?:switch|(?:export )?class) ).*(?:\)|=>) \{$/;
 
 /** Returns the switches that make one text of the other; undefined if the texts differ outside of functions. */
 export function switchesOf(bug: string, clean: string, planted: string): readonly Switch[] | undefined {
-  const [a, b] = [clean.trimEnd().split('\n'), planted.trimEnd().split('\n')];
+  const a = clean.trimEnd().split('\n');
+  const b = planted.trimEnd().split('\n');
   const switches: Switch[] = [];
   const compare = (one: Span, other: Span, indent: number): boolean => {
     const others = partsOf(b, other, indent);
@@ -55,12 +56,14 @@ export function switchesOf(bug: string, clean: string, planted: string): readonl
   };
   const comparePart = (one: Span, other: Span, indent: number): boolean => {
     if (textOf(a, one) === textOf(b, other)) return true;
-    const [was, is] = [arrow.exec(textOf(a, one)), arrow.exec(textOf(b, other))];
+    const was = arrow.exec(textOf(a, one));
+    const is = arrow.exec(textOf(b, other));
     if (was !== null) {
       switches.push({ ...one, bug, kind: 'arrow', text: is?.[2] ?? '' });
       return was[1] === is?.[1];
     }
-    const [inOne, inOther] = [insideOf(a, one, indent), insideOf(b, other, indent)];
+    const inOne = insideOf(a, one, indent);
+    const inOther = insideOf(b, other, indent);
     if (inOne === undefined || inOther === undefined || a[inOne.to] !== b[inOther.to]) return false;
     if (textOf(a, { ...one, to: inOne.from }) !== textOf(b, { ...other, to: inOther.from })) return false;
     if (!opensBody.test(a[inOne.from - 1] ?? '')) return compare(inOne, inOther, indent + 2);

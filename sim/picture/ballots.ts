@@ -21,7 +21,8 @@ export function drawBallots({ n, minSupport, options, ballots }: Tally, width: n
   const gap = Math.min(4, step / 4);
   const counts = options.map((option) => ballots.filter(({ choice }) => choice === option));
   const bars = options.map((option, i) => {
-    const [y, own = []] = [i * rowHeight, counts[i]];
+    const y = i * rowHeight;
+    const own = counts[i] ?? [];
     const segments = Array.from({ length: n }, (_, at) => {
       const node = own[at]?.node;
       const box = { x: at * step, y: y + 21, width: step - gap, height: 12, rx: 3 };

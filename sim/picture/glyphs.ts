@@ -3,7 +3,10 @@ import { element, short } from './markup.ts';
 /** The symbols on a lane, each drawn around its centre. */
 export const glyphs = {
   crash: (x: number, y: number): string => {
-    const [l, r, t, b] = [short(x - 4.5), short(x + 4.5), short(y - 4.5), short(y + 4.5)];
+    const l = short(x - 4.5);
+    const r = short(x + 4.5);
+    const t = short(y - 4.5);
+    const b = short(y + 4.5);
     return element('path', { class: 'crash', d: `M${l} ${t}L${r} ${b}M${r} ${t}L${l} ${b}` });
   },
   start: (x: number, y: number): string =>

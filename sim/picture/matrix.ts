@@ -23,7 +23,8 @@ export function drawMatrix(rows: readonly HearingRow[], width: number): string {
   const isSlanted = names.some((name) => widthOf(shortName(name)) > step);
   const top = isSlanted ? left - 10 : 24;
   const heads = names.map((name, i) => {
-    const [x, y] = [left + (i + 0.5) * step, top - 9];
+    const x = left + (i + 0.5) * step;
+    const y = top - 9;
     return text(
       x,
       y,
@@ -50,7 +51,9 @@ function drawCell({ node, fresh, hears, leader, term }: HearingRow, peer: string
   const state = peer === node ? 'self' : !fresh ? 'unknown' : hears.includes(peer) ? 'hears' : 'deaf';
   const gap = step > 30 ? 3 : 1;
   const box = { x: x + gap, y: y + gap, width: step - 2 * gap, height: step - 2 * gap, rx: step / 7 };
-  const [cx, cy, r] = [x + step / 2, y + step / 2, Math.max(2, step / 12)];
+  const cx = x + step / 2;
+  const cy = y + step / 2;
+  const r = Math.max(2, step / 12);
   if (state === 'self' && fresh && leader === node)
     return element(
       'g',

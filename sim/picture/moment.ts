@@ -42,9 +42,13 @@ export function momentOf({ nodes: names, marks }: Lives, atUs: number): Moment {
 
 function follow(node: NodeMoment, { kind, x }: Mark): void {
   if (kind === 'apply') node.applied = x;
-  else if (kind === 'start' || kind === 'crash') [node.state, node.isPaused] = [kind === 'start' ? 'follows' : 'down', false];
-  else if (kind === 'term' || kind === 'leader') [node.state, node.term] = [kind === 'term' ? 'follows' : 'leader', x];
-  else if (kind === 'pause' || kind === 'resume') node.isPaused = kind === 'pause';
+  else if (kind === 'start' || kind === 'crash') {
+    node.state = kind === 'start' ? 'follows' : 'down';
+    node.isPaused = false;
+  } else if (kind === 'term' || kind === 'leader') {
+    node.state = kind === 'term' ? 'follows' : 'leader';
+    node.term = x;
+  } else if (kind === 'pause' || kind === 'resume') node.isPaused = kind === 'pause';
   else if (kind === 'cut' || kind === 'clog') node.faults[x] = (node.faults[x] ?? 0) + 1;
   else if (kind === 'join' || kind === 'unclog') node.faults[x] = Math.max(0, (node.faults[x] ?? 0) - 1);
 }
@@ -94,7 +98,8 @@ export function drawRing(moment: Moment, width: number): string {
     }),
   );
   const dots = messages.map(({ from, to, share }) => {
-    const [[x1, y1], [x2, y2]] = [placeOf(from), placeOf(to)];
+    const [x1, y1] = placeOf(from);
+    const [x2, y2] = placeOf(to);
     return element('circle', { class: 'r-dot', cx: x1 + (x2 - x1) * share, cy: y1 + (y2 - y1) * share, r: 2.2 });
   });
   const discs = nodes.map((node, i) => drawNode(node, placeOf(i), radius, placeOf(i)[1] < size / 2));

@@ -49,14 +49,18 @@ export function livesOf(seen: Seen, earliestMs: number, toMs: number): Lives & {
   const fromMs = Math.min(toMs - 1000, Math.max(earliestMs, changes[0]?.atMs ?? toMs));
   const marks: Mark[] = [];
   const cut = new Set<string>();
-  let [leader, term, isLost]: [string | undefined, number, boolean] = [undefined, 0, false];
+  let leader: string | undefined = undefined;
+  let term: number = 0;
+  let isLost: boolean = false;
   for (const change of changes) {
     const atUs = (Math.min(toMs, Math.max(fromMs, change.atMs)) - fromMs) * 1000;
     const mark = (kind: string, node: number, x = 0): void => void marks.push({ atUs, kind, node, x, y: 0 });
     if (change.kind === 'leader') {
       if (change.term >= term) ({ leader, term } = change);
     } else if (change.kind === 'edge') {
-      const [link, from, to] = [`${change.peer} ${change.node}`, nodes.indexOf(change.peer), nodes.indexOf(change.node)];
+      const link = `${change.peer} ${change.node}`;
+      const from = nodes.indexOf(change.peer);
+      const to = nodes.indexOf(change.node);
       if (from >= 0 && to >= 0 && change.heard === cut.has(link)) mark(change.heard ? 'join' : 'cut', from, to);
       if (change.heard) cut.delete(link);
       else cut.add(link);

@@ -134,7 +134,8 @@ function drawCourse(
   const { left, right, top } = frame;
   const endMs = split.endMs ?? nowMs;
   const marginMs = Math.max(200, (endMs - split.startMs) * 0.04);
-  const [fromMs, toMs] = [split.startMs - marginMs, endMs + marginMs];
+  const fromMs = split.startMs - marginMs;
+  const toMs = endMs + marginMs;
   const scene: Scene = {
     ...frame,
     fromMs,
@@ -264,7 +265,8 @@ function drawCommits(
   const commits = records.map((record, i) => (record?.happenings ?? []).filter(({ kind, node }) => kind === 'commit' && node === names[i]));
   const indices = commits.flat().map(({ index = 0 }) => index);
   if (indices.length === 0) return '';
-  const [low, high] = [Math.min(...indices), Math.max(...indices)];
+  const low = Math.min(...indices);
+  const high = Math.max(...indices);
   const bottom = top + commitHeight;
   const y = (index: number): number => bottom - 4 - ((index - low) / Math.max(1, high - low)) * (commitHeight - 14);
   const curves = commits.map((list, i) => {

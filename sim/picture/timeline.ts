@@ -33,7 +33,10 @@ const trackHeight = 20;
 /** Draws the lanes of real nodes like those of a simulated run. Time 0 of the marks is the beginning of the window. */
 export function drawLeaders(lives: Lives, window: Window): string {
   const { nodes, marks, endUs } = lives;
-  const [left, right, lanesTop, laneHeight] = [gutterOf(nodes), window.width - 2, 22, 40];
+  const left = gutterOf(nodes);
+  const right = window.width - 2;
+  const lanesTop = 22;
+  const laneHeight = 40;
   const layout: LaneLayout = {
     left,
     right,
@@ -67,7 +70,8 @@ export function drawWork(lanes: readonly { readonly name: string; readonly bars:
       .map(({ task, fromMs: beganMs, toMs: endedMs, outcome }) => {
         const free = ends.findIndex(({ atMs }) => atMs <= beganMs);
         const track = free < 0 ? Math.min(ends.length, maxTracks - 1) : free;
-        const [from, length] = [x(beganMs), Math.max(2, x(endedMs) - x(beganMs) - 1)];
+        const from = x(beganMs);
+        const length = Math.max(2, x(endedMs) - x(beganMs) - 1);
         // Thousands of quick tasks would be drawn over each other.
         if (outcome === 'success' && from + length < (ends[track]?.x ?? 0) + 1) return '';
         ends[track] = { atMs: endedMs, x: from + length };

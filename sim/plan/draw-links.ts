@@ -1,8 +1,9 @@
 import { SeededRandom } from '../../src/core/random.ts';
 import { type Action, calmPlan, type Plan, type Step } from './plan.ts';
 
-/** Long enough for all checks of `LinksAreKnown`. */
-const [wholeMs, phaseMs] = [2700, 4700];
+// Long enough for all checks of `LinksAreKnown`.
+const wholeMs = 2700;
+const phaseMs = 4700;
 
 /** One drawn network after the other, each for so long that all nodes must report it rightly. */
 export function drawLinksPlan(seed: number, nodes = 3 + (seed % 3), faultyMs = wholeMs + 2 * phaseMs): Plan {

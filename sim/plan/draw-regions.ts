@@ -115,7 +115,8 @@ function otherFaults(seed: number, nodes: number, faultyMs: number, below: Below
 /** One node after the other, whatever else happens. */
 function drawUpgrade(nodes: number, faultyMs: number, below: Below): readonly Step[] {
   const eachMs = Math.floor(faultyMs / (2 * nodes));
-  const [fromMs, first] = [below(Math.ceil(faultyMs / 3)), below(nodes)];
+  const fromMs = below(Math.ceil(faultyMs / 3));
+  const first = below(nodes);
   const installs = Array.from({ length: nodes }, (_, i): Step => {
     return {
       atMs: fromMs + i * eachMs,

@@ -10,7 +10,8 @@ const maxBurstBytes = 2 ** 26;
 
 /** Reads `100 writes of 2000 bytes` or `100 tasks`. */
 export function readBurst(r: LineReader): Burst {
-  const [count, of] = [r.whole(1, 10_000), r.word()];
+  const count = r.whole(1, 10_000);
+  const of = r.word();
   if (of !== 'writes' && of !== 'tasks') return r.fail(`expected writes or tasks instead of ${of}`);
   if (!r.maybe('of')) return { kind: 'burst', count, of, bytes: 0 };
   const bytes = r.whole(0, Math.min(of === 'writes' ? maxValueLength : maxPayloadLength, Math.floor(maxBurstBytes / count)));

@@ -341,7 +341,8 @@ export const isOwnName = (name: string, node: number): boolean =>
 
 /** A later line for the same link replaces the earlier one. */
 function withLink(links: readonly LinkDelay[], r: LineReader): readonly LinkDelay[] {
-  const [from, to] = [r.target(), r.target()];
+  const from = r.target();
+  const to = r.target();
   const wrong = (): never => r.fail('expected two different nodes, as in link n1 n2 40ms');
   const pairs = from.flatMap((a) =>
     to.map((b) => (typeof a === 'number' && typeof b === 'number' && a !== b ? ([a, b] as const) : wrong())),

@@ -10,7 +10,8 @@ import type { Timing } from './virtual-engine.ts';
 const textOf = (key: Uint8Array): string => String.fromCodePoint(...key);
 
 const isIn = ([first, last]: KeyRange) => {
-  const [least, most] = [textOf(first), textOf(last)];
+  const least = textOf(first);
+  const most = textOf(last);
   return (text: string): boolean => text >= least && text <= most;
 };
 
@@ -59,7 +60,10 @@ export class HistoryDisk {
   }
 
   wipe(): void {
-    [this.fault, this.#values, this.#stale, this.#recent] = ['none', new Map(), new Map(), []];
+    this.fault = 'none';
+    this.#values = new Map();
+    this.#stale = new Map();
+    this.#recent = [];
   }
 
   /** Lets it write again. */
@@ -72,7 +76,8 @@ export class HistoryDisk {
   flip(random: Random): void {
     const [key, value] = [...this.#values.values()][random.below(this.#values.size || 1)] ?? [];
     if (key === undefined || value === undefined) return;
-    const [damaged, at] = [copyBytes(value), random.below(value.length)];
+    const damaged = copyBytes(value);
+    const at = random.below(value.length);
     damaged[at] = (damaged[at] ?? 0) ^ (1 << random.below(8));
     this.#values.set(textOf(key), [key, damaged]);
   }

@@ -155,9 +155,13 @@ export class LevelDisk implements SimulatedDisk {
   }
 
   copy(): () => void {
-    const [disk, putFilesBack] = [this.#disk.copy(), this.files.copy()];
+    const disk = this.#disk.copy();
+    const putFilesBack = this.files.copy();
     return () => {
-      [this.#disk, this.#older, this.#stopped, this.#damage] = [disk, undefined, undefined, undefined];
+      this.#disk = disk;
+      this.#older = undefined;
+      this.#stopped = undefined;
+      this.#damage = undefined;
       putFilesBack();
     };
   }

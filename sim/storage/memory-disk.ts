@@ -85,7 +85,8 @@ export class MemoryDisk implements SimulatedDisk {
   }
 
   copy(): () => void {
-    const [image, putFilesBack] = [this.#image, this.files.copy()];
+    const image = this.#image;
+    const putFilesBack = this.files.copy();
     return () => {
       this.#image = image;
       putFilesBack();

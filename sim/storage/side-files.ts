@@ -24,7 +24,8 @@ export class SideFiles {
 
   /** Returns a function that puts the files back as they are now. */
   copy(): () => void {
-    const [texts, roster] = [[...this.texts], this.roster];
+    const texts = [...this.texts];
+    const roster = this.roster;
     return () => {
       this.texts.clear();
       for (const [name, text] of texts) this.texts.set(name, text);

@@ -14,11 +14,10 @@ import { Sweep } from './sweep.ts';
 export const waveMs = 30_000;
 const stormMs = 8000;
 const usualAttempts = defaultSettings.task.maxAttempts;
-/**
- * A long fault outlasts the default lease and time to live, so that the cluster takes the task away. Early in a wave
- * it may last until `lateMs`, so that another worker finishes the task meanwhile.
- */
-const [longMs, lateMs] = [11_000, 20_000];
+/** A long fault outlasts the default lease and time to live, so that the cluster takes the task away. */
+const longMs = 11_000;
+/** Early in a wave, a long fault may last until this time, so that another worker finishes the task meanwhile. */
+const lateMs = 20_000;
 const longFaults: readonly ProcessFaultKind[] = ['pause', 'pause', 'disconnect'];
 const shortFaults: readonly ProcessFaultKind[] = ['kill', 'kill', 'kill', 'crash', 'disconnect'];
 
@@ -88,7 +87,8 @@ export class DrawnFaults {
     const isDrawn = random.below(4 * this.#odds * ofType) <= 2;
     if (sweep === undefined && !isDrawn) return undefined;
     const chosen = oneOf(random, [1, 1, 2, 2, 3, 4 + random.below(4 << random.below(4)), Infinity, Infinity]);
-    const [afterMs, afterEndMs] = [drawDelay(random), drawDelay(random)];
+    const afterMs = drawDelay(random);
+    const afterEndMs = drawDelay(random);
     const task = `${id}${call === 1 ? '' : ` call ${call}`}`;
     let during: Pick<Draw, 'when' | 'kind'> | undefined;
     const delayAt = (wait: number): number | undefined => {
@@ -145,7 +145,8 @@ export class DrawnFaults {
   /** Returns false if processes have had enough faults for now. */
   #inject(program: Program, { when, name, kind: wanted, yields }: Draw): boolean {
     if (!this.#hasRoom(program, yields)) return false;
-    const [random, atMs] = [this.#random, this.#parts.story.now()];
+    const random = this.#random;
+    const atMs = this.#parts.story.now();
     const mayBeLong = this.#reserved?.kind !== 'pause' && !this.#stepSweep.awaitsPause && !this.#hadLong;
     const isLong = mayBeLong && (wanted === undefined ? random.below(2) === 0 : wanted === 'pause');
     const kind = wanted ?? oneOf(random, isLong ? longFaults : shortFaults);

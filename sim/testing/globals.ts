@@ -117,7 +117,8 @@ export function replaceGlobals(ambient: Ambient, errorListeners: ErrorListeners)
     Object.entries(functions).map(([name, standIn]) =>
       intercept(owner, name, {
         apply(target, self, args) {
-          const [host, real] = [placeHere()?.host, (): unknown => Reflect.apply(target, self, args)];
+          const host = placeHere()?.host;
+          const real = (): unknown => Reflect.apply(target, self, args);
           return host === undefined ? real() : standIn(host, args, real);
         },
       }),

@@ -8,9 +8,15 @@ import { drawTicks, workStyle } from '../picture/timeline.ts';
 import { cut, type Stretch } from './story.ts';
 import type { Trial } from './trial.ts';
 
-const [width, lanesTop, laneHeight, laneStep, rowHeight] = [1200, 76, 44, 50, 16];
-/** Processes that get a lane, and calls of one that are drawn side by side. */
-const [maxLanes, maxTracks] = [20, 2];
+const width = 1200;
+const lanesTop = 76;
+const laneHeight = 44;
+const laneStep = 50;
+const rowHeight = 16;
+/** Limit of the processes that get a lane. */
+const maxLanes = 20;
+/** Limit of the calls of one process that are drawn side by side. */
+const maxTracks = 2;
 
 const style = `${styleSheet}${workStyle}
 .w-fault{fill:#c81e3a;fill-opacity:.25}.row{font-family:ui-monospace,Menlo,Consolas,"DejaVu Sans Mono",monospace;white-space:pre}`;
@@ -23,7 +29,8 @@ export function drawTrial({ world, marks, story, nowMs }: Trial, headline: strin
   const programs = [...new Set(story.stretches.map(({ who }) => who))].toSorted().slice(0, maxLanes);
   const endMs = Math.max(nowMs, 1);
   const lives: Lives = { nodes, marks, endUs: endMs * 1000 };
-  const [left, right] = [gutterOf([...nodes, ...programs]) + 10, width - 22];
+  const left = gutterOf([...nodes, ...programs]) + 10;
+  const right = width - 22;
   const layout: LaneLayout = {
     left,
     right,

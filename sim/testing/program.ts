@@ -118,7 +118,8 @@ export class Program {
     const tell = (text: string): void => (life.isOver ? undefined : story.tell(this.name, text, task.id));
     const call = story.add(this.name, task.id);
     const aims = new Set(this.#parts.aimsAt(this, task));
-    let [waits, waitedAtMs] = [0, -1];
+    let waits = 0;
+    let waitedAtMs = -1;
     let hasEnded = false;
     const strikeAfter = (ms: number | undefined, aim: Aim): void => {
       if (ms === undefined) return;

@@ -76,7 +76,10 @@ export const namesNodes = (word: string): boolean => /^(n\d+|leader|follower|oth
 
 /** Reads lines of the scenario language, and those that hit processes (docs/guide/testing.md). @throws ScenarioError */
 export function readScript(lines: readonly string[], nodes: number): Script {
-  const [timed, aimed, atSteps, others]: [TimedFault[], HandlerFault[], StepFault[], string[]] = [[], [], [], []];
+  const timed: TimedFault[] = [];
+  const aimed: HandlerFault[] = [];
+  const atSteps: StepFault[] = [];
+  const others: string[] = [];
   for (const line of lines) {
     const words = line
       .trim()

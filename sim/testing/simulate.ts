@@ -12,8 +12,10 @@ import type { SimulatedTest, SimulateOptions, SimulationSummary } from './types.
 /** Runs the test with these faults, by default with the current seed. */
 type Replay = (faults: Settings['faults'], seed?: number) => Promise<Trial>;
 
-/** Bounds of shrinking. They count runs and simulated time, so that the result is the same on every machine. */
-const [minShrinkRuns, maxShrinkRuns, maxShrinkMs] = [3, 12, 300_000];
+// Bounds of shrinking. They count runs and simulated time, so that the result is the same on every machine.
+const minShrinkRuns = 3;
+const maxShrinkRuns = 12;
+const maxShrinkMs = 300_000;
 
 /** The last run that was asked for. Tests that run at the same time take turns, seed by seed. */
 let lastRun: Promise<unknown> = Promise.resolve();

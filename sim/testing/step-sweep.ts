@@ -4,8 +4,10 @@ import type { StepMoment } from './script.ts';
 const kills: readonly StepMoment[] = ['after', 'saved', 'before', 'during'];
 /** Those of each further four. In the second of them, `Sweep` pauses a wait, which may be within a step. */
 const pauses: readonly (StepMoment | undefined)[] = ['after', undefined, 'before', 'saved'];
-/** So many kills fit into the patience of `settle`, and so many pauses into about the default of 50 seeds. */
-const [maxKilled, maxPaused] = [100, 12];
+/** This many kills fit into the patience of `settle`. */
+const maxKilled = 100;
+/** This many pauses fit into about the default of 50 seeds. */
+const maxPaused = 12;
 
 /**
  * Seeds 1 to 4 each kill the worker at one moment of every step. A task survives that, because its attempts count from

@@ -19,8 +19,10 @@ export interface Stretch {
   outcome: 'running' | 'success' | 'failure' | 'other' | 'fault';
 }
 
-/** Lines and stretches that are kept, and lines that are shown. */
-const [maxKept, maxShown] = [50_000, 30];
+/** Limit of the lines and stretches that are kept. */
+const maxKept = 50_000;
+/** Limit of the lines that are shown. */
+const maxShown = 30;
 
 /** The events of a run that concern its test: faults, calls of handlers, and what the log says about tasks. */
 export class Story implements Invariant {

@@ -19,7 +19,8 @@ type Step = ExportedTask['steps'][number];
 type Child = NonNullable<ExportedTask['children']>[number];
 
 const agent = agentId('the-history');
-const [ttlMs, commandMs] = [300_000, 10_000];
+const ttlMs = 300_000;
+const commandMs = 10_000;
 const textOf = (value: unknown): string => JSON.stringify(value ?? null);
 
 /** Takes the place of a child or a predecessor, of which only the end matters. */

@@ -55,14 +55,17 @@ const foundingUs = 60_000_000;
 const testTimeoutMs = 60_000;
 /** Interval at which `until` checks its condition. */
 const lookMs = 50;
-/** Real time that `real` may take, and for which a run listens for real I/O that a handler may still await. */
-const [maxRealMs, lateMs] = [30_000, 200];
+/** The real time that `real` may take. */
+const maxRealMs = 30_000;
+/** The real time for which a run listens for I/O that a handler may still await. */
+const lateMs = 200;
 const maxSkipDays = 3650;
 const maxPrograms = 1000;
 const maxMarks = 50_000;
 
-/** Taken before a test or a simulation replaces them. */
-const [realTimeout, clearRealTimeout] = [setTimeout, clearTimeout];
+// Taken before a test or a simulation replaces them.
+const realTimeout = setTimeout;
+const clearRealTimeout = clearTimeout;
 
 /** One run of a test, with one seed and its faults. Only one runs at a time, because it replaces globals. */
 export class Trial {

@@ -77,16 +77,28 @@ export function runVotePlan(seed: number, plan: VotePlan, depth: VoteDepth = 'en
   const evaluations = countEvaluations(invariants);
   const World = depth === 'engine' ? VoteWorld : FrameWorld;
   const world = new World(plan, new SeededRandom(seed + 1), onLine);
-  let [verdict, violation, invariant]: [VoteResult['verdict'], string | undefined, string | undefined] = ['ok', undefined, undefined];
+  let verdict: VoteResult['verdict'] = 'ok';
+  let violation: string | undefined = undefined;
+  let invariant: string | undefined = undefined;
   let calmFromUs = 0;
   try {
     world.runChaos();
     calmFromUs = world.queue.nowUs;
-    if (!world.runCalm(calmLimitMs)) [verdict, violation, invariant] = ['stuck', 'not all honest members have decided', 'decides-in-time'];
+    if (!world.runCalm(calmLimitMs)) {
+      verdict = 'stuck';
+      violation = 'not all honest members have decided';
+      invariant = 'decides-in-time';
+    }
   } catch (error) {
     const isLate = error instanceof Violation && error.invariant === 'decides-in-time';
-    if (error instanceof Violation) [verdict, violation, invariant] = [isLate ? 'stuck' : 'unsafe', error.message, error.invariant];
-    else [verdict, violation] = ['crash', wordsOf(error)];
+    if (error instanceof Violation) {
+      verdict = isLate ? 'stuck' : 'unsafe';
+      violation = error.message;
+      invariant = error.invariant;
+    } else {
+      verdict = 'crash';
+      violation = wordsOf(error);
+    }
   }
   const first = world.outcome?.[0];
   return {

@@ -90,7 +90,8 @@ export function drawVotePlan(random: Random, { n, faulty, lie: only }: VoteSetti
     const other = sides?.[process] ?? Number(pivotal < n && lies[member] === undefined && isAgainst(process));
     const liked = (agreed + other) % options;
     const choice = (): number => (chance(agreement) ? liked : chance(10) ? abstain : random.below(options));
-    const [choices, later] = [Uint8Array.from({ length: items }, choice), Uint8Array.from({ length: items }, choice)];
+    const choices = Uint8Array.from({ length: items }, choice);
+    const later = Uint8Array.from({ length: items }, choice);
     return chance(4) ? undefined : { choices, later, atMs: random.below(castsWithin) };
   });
   const liars = members.map((member) => lies[member] !== undefined);

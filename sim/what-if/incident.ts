@@ -22,11 +22,13 @@ interface Leadership {
   readonly term: number;
 }
 
-/**
- * Times in election timeouts. Stretches in which nothing changes are shortened: calm ones to a little more than a link
- * remembers its losses, faulty ones to a minute by default.
- */
-const [leadIn, transferLead, longestCalm, longestFault] = [6, 2, 15, 60];
+// Times in election timeouts. Stretches in which nothing changes are shortened: calm ones to a little more than a link
+// remembers its losses, faulty ones to a minute by default.
+const leadIn = 6;
+const transferLead = 2;
+const longestCalm = 15;
+const longestFault = 60;
+
 const maxListed = 50;
 
 /**

@@ -145,7 +145,8 @@ export class RecordedWork {
       commands.find(isWrite) ?? commands.flatMap(submissionsIn).find(({ options }) => options?.race !== undefined)
     )?.task;
     for (const logged of [...this.guessed, ...log]) this.#apply(logged);
-    [this.fromTs, this.toTs] = [log[0]?.ts ?? 0, this.#state.ts];
+    this.fromTs = log[0]?.ts ?? 0;
+    this.toTs = this.#state.ts;
     // Agents that left after the last work would have stayed if there had been more.
     const lastWork = this.events.findLast(({ kind }) => kind === 'task')?.index ?? 0;
     this.inputs = this.#inputs.filter(({ index }) => index <= lastWork);

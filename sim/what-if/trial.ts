@@ -20,8 +20,9 @@ export interface Writes {
 const writeEveryUs = 100_000;
 /** A little longer than a node's default timeout of a request. */
 const answerMs = 5500;
-/** Time after the start in which the failure detectors learn the rhythm of their links. */
-const [settlingHeartbeats, leastSettlingMs] = [20, 1000];
+// Time after the start in which the failure detectors learn the rhythm of their links.
+const settlingHeartbeats = 20;
+const leastSettlingMs = 1000;
 
 /**
  * A world of a plan, with one client that writes ten times a second at the running nodes in turn, and never retries.

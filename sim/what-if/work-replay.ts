@@ -152,7 +152,8 @@ export class WorkReplay {
       const { task: id, fence, state } = event;
       if (isTerminal(state)) this.#open.delete(id);
       else this.#open.add(id);
-      const [task, agent] = [tasks.get(id), event.agent === undefined ? undefined : registry.get(event.agent)];
+      const task = tasks.get(id);
+      const agent = event.agent === undefined ? undefined : registry.get(event.agent);
       if (task === undefined || agent === undefined) continue;
       if (state === 'assigned') this.#begin(task, agent);
       else if (state === 'cancelling') this.#at(this.#ts, () => this.#apply({ op: 'CancelAck', task: id, fence }));
@@ -163,7 +164,9 @@ export class WorkReplay {
   /** Plays one attempt: its reply, the expiry of its lease, or both. */
   #begin(task: Task, agent: Agent): void {
     const { id, fence } = task;
-    const [ts, used, silentTs] = [this.#ts, this.#used.get(id) ?? 0, this.#silenceOf(agent.generation)];
+    const ts = this.#ts;
+    const used = this.#used.get(id) ?? 0;
+    const silentTs = this.#silenceOf(agent.generation);
     const { replyMs, reply, renewedMs, isGuess } = this.#model.courseOf(task, agent.id, used);
     const leaseMs = leaderLeaseMs(this.#changes.leaseMs ?? leaseMsAt(agent, task.leaseMs));
     const replyTs = ts + replyMs <= silentTs ? ts + replyMs : Infinity;

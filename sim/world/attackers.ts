@@ -162,8 +162,10 @@ export class Attackers {
   liarOf({ id, raft, state }: Replica): Liar {
     const { term, leader, commitIndex: index } = raft;
     const others = members(raft.configuration).filter((member) => member !== id);
-    const [end, { random }] = [{ index, term: raft.termAt(index) ?? 0 }, this.#ports];
-    const [keys, sessions] = [simulatedKeys(id), sessionsOfOthers(state.sessions, id)];
+    const end = { index, term: raft.termAt(index) ?? 0 };
+    const { random } = this.#ports;
+    const keys = simulatedKeys(id);
+    const sessions = sessionsOfOthers(state.sessions, id);
     return { clusterId: 'simulated', clusterTag: 7, others, term, leader, end, sessions, id, keys, unixMs: 0, random, most: 3 };
   }
 

@@ -191,7 +191,8 @@ export class AutopilotChecker implements Invariant {
   }
 
   #givesMajority(leader: Machine, before: readonly NodeId[], after: readonly NodeId[], spare: NodeId): boolean {
-    const [was, is] = [this.#countBeside(before, spare), this.#countBeside(after, spare)];
+    const was = this.#countBeside(before, spare);
+    const is = this.#countBeside(after, spare);
     return this.#layoutAt(leader)?.survive === 'region' && is > was && is >= majority(after.length);
   }
 

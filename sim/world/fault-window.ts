@@ -1,10 +1,10 @@
 /** Time that the effects of a fault, such as an election, may outlast it. */
 const aftermathUs = 5_000_000;
-/**
- * After three losses in ten seconds, a link may stay down for ten more (`src/core/flapping.ts`). Meanwhile leaders
- * move and clients are sent to other nodes.
- */
-const [flapFaults, flapWindowUs, flapHoldUs] = [3, 10_000_000, 10_000_000];
+// After three losses in ten seconds, a link may stay down for ten more (`src/core/flapping.ts`). Meanwhile leaders move
+// and clients are sent to other nodes.
+const flapFaults = 3;
+const flapWindowUs = 10_000_000;
+const flapHoldUs = 10_000_000;
 
 /** Knows until when the faults of a world may have an effect. */
 export class FaultWindow {

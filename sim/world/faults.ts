@@ -71,7 +71,8 @@ function begin(world: World, step: Scheduled): void {
   const { forMs, action, report } = step;
   if (world.isHealed) return;
   world.noteFault(forMs);
-  const [events, leftOut] = [world.trace.count, world.counts.faultsLeftOut];
+  const events = world.trace.count;
+  const leftOut = world.counts.faultsLeftOut;
   const isProlonging = prolongs(world, step);
   const aimed = { ...step, action: aim(world, action) };
   const end = act(world, step);

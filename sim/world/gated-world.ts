@@ -42,7 +42,8 @@ export class GatedWorld extends World {
   }
 
   #dials(from: number, to: number): boolean {
-    const [here, there] = [this.#entry(from, to), this.#entry(to, from)];
+    const here = this.#entry(from, to);
+    const there = this.#entry(to, from);
     return here !== undefined && there !== undefined && here.listenOnly !== true && there.dialOnly !== true;
   }
 

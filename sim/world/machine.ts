@@ -269,12 +269,14 @@ export class Machine {
 
   /** Opens a connection to the peer, if there is none and frames pass both ways. */
   #connect(peer: Machine): void {
-    const [here, there] = [this.#process, peer.#process];
+    const here = this.#process;
+    const there = peer.#process;
     if (here === undefined || there === undefined || peer === this || peer.isPaused || here.connections.isOpen(peer.id)) return;
     if (this.olderCopy?.mayMeet(here, there) === false || peer.olderCopy?.mayMeet(there, here) === false) return;
     if ((this.olderCopy ?? peer.olderCopy) !== undefined && this.#skew !== peer.#skew) return;
     if (!this.#world.mayConnect(this.index, peer.index) || [here.reach(), there.reach()].includes(false)) return;
-    const [mine, theirs] = [here.connections.open(peer.id), there.connections.open(this.id)];
+    const mine = here.connections.open(peer.id);
+    const theirs = there.connections.open(this.id);
     for (const frame of mine) peer.receive(this, this.#asReadBy(peer, frame));
     for (const frame of theirs) this.receive(peer, peer.#asReadBy(this, frame));
     this.olderCopy?.onGreeted(here);

@@ -12,8 +12,10 @@ import { streams } from './streams.ts';
 import type { World } from './world.ts';
 
 const names = ['gpu', 'disk', 'model'];
-/** The time for anti-entropy after the heal, and for a sweep. */
-const [mergeUs, sweepUs] = [3_000_000, 12_000_000];
+/** The time for anti-entropy after the heal. */
+const mergeUs = 3_000_000;
+/** The time for a sweep. */
+const sweepUs = 12_000_000;
 const lookEveryUs = 200_000;
 /** The errors of a reader's clock with which values are read at the end. */
 const clockErrorsMs = [-600_000, 600_000];

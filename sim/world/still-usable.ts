@@ -66,7 +66,8 @@ export function useAgain(world: World, mayChange: boolean, { electionTimeoutMs }
 
 /** Each try registers the agent again, which takes the task from the try before. */
 function finishTask(world: World): void {
-  const [agent, task] = [agentId('still-usable'), taskId('still-usable')];
+  const agent = agentId('still-usable');
+  const task = taskId('still-usable');
   const registration = { agent, capabilities: [agent], swarms: [], concurrency: 1, weight: 1, labels: {}, ttlMs: 300_000 };
   const submission = { task, type: task, payload: '{}', digest: task, requires: [agent], priority: 0, maxAttempts: 100, leaseMs: 2000 };
   const timing = { deadlineMs: undefined, delayMs: 0, backoff: { baseMs: 100, factor: 1, maxMs: 100 } };

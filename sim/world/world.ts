@@ -127,7 +127,8 @@ export class World implements MachineWorld {
   #touched: number | undefined;
 
   constructor(options: WorldOptions) {
-    [this.#options, this.queue] = [options, options.queue ?? new EventQueue()];
+    this.#options = options;
+    this.queue = options.queue ?? new EventQueue();
     const { nodes, network, disk, regions, limits, links = [] } = options.plan;
     this.trace = new Trace(() => this.queue.nowUs, options);
     this.network = new VirtualNetwork(nodes, this.queue, this.stream(streams.network), (from, to, frame) => {

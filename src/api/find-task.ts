@@ -51,7 +51,8 @@ export function absenceOfTask(node: TaskFinder, id: string, gaps: readonly Gap[]
 
 function whyAbsent(node: TaskFinder, id: string, last: HistoryRecord | undefined): string {
   const { tasks, history } = node.state();
-  const [purged, erasure] = [tasks.purged(taskId(id)), history.erasures.get(taskId(id))];
+  const purged = tasks.purged(taskId(id));
+  const erasure = history.erasures.get(taskId(id));
   if (last?.kind === 'dropped') return ` any more: it was purged at ${dateOf(last.ts)}; quorate history erase also removes its records`;
   if (erasure !== undefined && erasure.ts >= (purged?.ts ?? 0)) return `: it was erased at ${dateOf(erasure.ts)}`;
   if (purged === undefined) return '';

@@ -112,8 +112,10 @@ interface Api {
 
 /** Longest path segment: a key of 1024 characters, percent-encoded. */
 const maxParamLength = 16_384;
-/** Time for writes in flight when the node stops, and then for sending the remaining responses. */
-const [writeGraceMs, closeGraceMs] = [2_000, 3_000];
+/** The time for writes in flight when the node stops. */
+const writeGraceMs = 2_000;
+/** The time after that for sending the remaining responses. */
+const closeGraceMs = 3_000;
 
 /** In place of Fastify's compilers, which are slow to load: routes check their requests themselves (`route`). */
 const noSchemas = (): never => {
@@ -241,7 +243,8 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   const routes = await routesOf(node, drain, access, { ...rules, host }, () => tlsNow);
   const guard = browserGuard(rules);
   const app = newApp(guard, tls);
-  const [open, firstAnswers] = [new OpenRequests(), new FirstAnswers()];
+  const open = new OpenRequests();
+  const firstAnswers = new FirstAnswers();
   const callers = new WeakMap<FastifyRequest, Caller>();
   const clientOf = (request: FastifyRequest): string => callers.get(request)?.id ?? sourceOf(request.ip);
   // A client's lists delay neither other clients nor its own heartbeats.
@@ -264,7 +267,8 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
           }
         : {}),
       handler: (request, reply) => {
-        const [client, caller] = [clientOf(request), callers.get(request) ?? anyone];
+        const client = clientOf(request);
+        const caller = callers.get(request) ?? anyone;
         open.keep(client, reply, parsedBytes.get(request) ?? 0);
         return serve(each, request, reply, { node, open, turn: () => turn(request), client, firstAnswers, caller, fetch });
       },

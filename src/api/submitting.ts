@@ -139,7 +139,8 @@ function tiesOf(commands: readonly SubmitTask[]): readonly number[] {
   const firstOf = (i: number): number => (earlier[i] === i ? i : (earlier[i] = firstOf(earlier[i] ?? i)));
   for (const [i, { options }] of commands.entries())
     for (const id of options?.after ?? []) {
-      const [a, b] = [firstOf(i), firstOf(positions.get(id) ?? i)];
+      const a = firstOf(i);
+      const b = firstOf(positions.get(id) ?? i);
       earlier[Math.max(a, b)] = Math.min(a, b);
     }
   return commands.map((_, i) => firstOf(i));
@@ -226,7 +227,8 @@ const maxLateMs = 120_000;
 /** The log knows only delays. The digest covers the date instead, so that a later repeat is the same task. */
 function datedSubmission(node: Pick<NodeService, 'state' | 'logTs'>, id: TaskId, body: TaskRequest, startAt: string): SubmitTask {
   const refusal = (why: string) => new QuorateError(failure('invalid_argument', `the start of task ${id}, ${startAt}, ${why}`));
-  const [{ tasks }, startTs] = [node.state(), Date.parse(startAt)];
+  const { tasks } = node.state();
+  const startTs = Date.parse(startAt);
   const delayMs = Math.ceil(startTs - node.logTs());
   if (body.delayMs > 0) throw refusal('goes with no delay; give one of them');
   if (delayMs > maxDelayMs) throw refusal(`is more than ${maxDelayMs / dayMs} days away`);

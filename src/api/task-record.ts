@@ -27,7 +27,8 @@ export function liveTaskView(node: TaskReader, task: Task): ViewOf<typeof taskAn
 
 /** A task with all that would take too long for a list. */
 export function wholeTaskView(node: TaskReader, task: Task): ViewOf<typeof taskAnswer> {
-  const [state, ts] = [node.state(), node.logTs()];
+  const state = node.state();
+  const ts = node.logTs();
   const failed = awaitedBy(state, task).flatMap((before) => (isFailure(before.state) ? before.id : []));
   const blocks: string[] = [];
   for (const edge of state.tasks.graph.after(task)) if (blocks.push(edge.task.id) === maxBlocked) break;

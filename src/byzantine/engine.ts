@@ -200,7 +200,8 @@ export class Engine {
     if (breach !== undefined) this.#hasStopped = true;
     for (const [member, peer] of this.#peers) this.#tell(member, peer);
     const evidence = this.#box.hasEvidence ? [...this.#evidence, ...this.#box.takeEvidence()] : this.#evidence;
-    const [toSign, messages] = [this.#toSign, this.#messages];
+    const toSign = this.#toSign;
+    const messages = this.#messages;
     const isEmpty = toSign.length + messages.length + evidence.length === 0 && !this.#mustSave;
     if (isEmpty && decided === undefined && breach === undefined) return undefined;
     const save = this.#mustSave ? this.#memory() : undefined;
@@ -251,7 +252,8 @@ export class Engine {
    * evidence against it.
    */
   #remember(verdict: BallotVerdict): BallotVerdict {
-    const [ballot, expiry] = [this.#box.ballotOf(this.#self), this.#box.expiryOf(this.#self)];
+    const ballot = this.#box.ballotOf(this.#self);
+    const expiry = this.#box.expiryOf(this.#self);
     if (verdict.type !== 'taken' || (ballot === this.#ballot && expiry === this.#expiry)) return verdict;
     this.#ballot = ballot;
     this.#expiry = expiry;
@@ -374,7 +376,8 @@ export class Engine {
    */
   #expire(): void {
     const { proposal, items } = this.#motion;
-    const [open, before] = [this.#box.openItems, this.#expiring];
+    const open = this.#box.openItems;
+    const before = this.#expiring;
     const hasNews = open !== undefined && (before === undefined || (this.#box.afterExpiry === undefined && !isWithin(open, before)));
     if (!hasNews || this.statement.decided !== undefined) return;
     this.#expiring = bitmapOf(items, (item) => hasBit(open, item) || (before !== undefined && hasBit(before, item)));

@@ -96,7 +96,8 @@ export class QuorateClient {
     // A client in other surroundings reads no variables, and opens no sockets of its own.
     const access = clientAccessOf(given, simulated === undefined ? process.env : {});
     const voters = simulated === undefined ? directoryFor({ ...access, signal: this.closed }) : undefined;
-    const [{ endpoints, token, tls }, { timeoutMs = 10_000 }] = [access, given];
+    const { endpoints, token, tls } = access;
+    const { timeoutMs = 10_000 } = given;
     const surroundings = simulated ?? (tls === undefined ? realSurroundings : secureSurroundings(tls));
     const link = { endpoints, token, timeoutMs, signal: this.closed, surroundings };
     // Every open HTTP call adds a listener.

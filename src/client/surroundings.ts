@@ -72,7 +72,8 @@ function openSocket(url: string, options: ClientOptions, handshakeTimeout = usua
 
 /** Draws the bytes for 256 ids at once, because each call of the system's source takes microseconds. */
 function randomIds(): () => string {
-  const [idBytes, pool] = [16, Buffer.alloc(4096)];
+  const idBytes = 16;
+  const pool = Buffer.alloc(4096);
   let at = 0;
   return () => {
     if (at === 0) randomFillSync(pool);

@@ -66,7 +66,8 @@ export async function summedStats(pageAt: (cursor: string | undefined) => Promis
     const page = await pageAt(cursor);
     const [missing] = page.missingCells ?? [];
     if (missing !== undefined) throw new QuorateError(failure('unavailable', `the sums lack cell ${missing.cell}: ${missing.detail}`));
-    [sum, cursor] = [sumOfStats([sum, page]), page.cursor];
+    sum = sumOfStats([sum, page]);
+    cursor = page.cursor;
   } while (cursor !== undefined);
   return sum;
 }

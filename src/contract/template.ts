@@ -59,7 +59,8 @@ function flawOfTemplate(template: string, columns: readonly string[]): string | 
 
 function hintFor(name: string, columns: readonly string[]): string {
   if (columns.length === 0) return `the input has no columns, and {{${wholePayload}}} stands for a whole payload`;
-  const [wanted, folded] = [name.toLowerCase(), columns.map((column) => column.toLowerCase())];
+  const wanted = name.toLowerCase();
+  const folded = columns.map((column) => column.toLowerCase());
   const near = nearest(wanted, folded) ?? folded.find((column) => column.includes(wanted));
   if (near !== undefined) return `did you mean {{${columns[folded.indexOf(near)]}}}?`;
   return `the columns are ${columns.slice(0, 30).join(', ')}${columns.length > 30 ? ', …' : ''}`;

@@ -23,7 +23,10 @@ export class AwakeTimer {
   #cancel: () => void;
 
   constructor(time: TimeSource, ms: number, job: () => void) {
-    [this.#time, this.#job, this.#leftMs, this.#lookedMs] = [time, job, ms, time.now()];
+    this.#time = time;
+    this.#job = job;
+    this.#leftMs = ms;
+    this.#lookedMs = time.now();
     this.#cancel = this.#wait();
   }
 

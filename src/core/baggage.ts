@@ -1,5 +1,7 @@
-/** W3C Baggage: `name=value` pairs with commas between, in printable ASCII. It goes with every attempt of its task. */
-export const [baggagePattern, maxBaggageLength] = [/^[\w!#$%&'*+.^`|~-]+ *=[ -~]*$/, 1024];
+/** W3C Baggage: `name=value` pairs with commas between, in printable ASCII. */
+export const baggagePattern = /^[\w!#$%&'*+.^`|~-]+ *=[ -~]*$/;
+/** Baggage goes with every attempt of its task. */
+export const maxBaggageLength = 1024;
 
 /** The members of W3C Baggage, without their properties. */
 export function baggageOf(text: string): readonly (readonly [name: string, value: string])[] {

@@ -38,7 +38,8 @@ const shortestRisky = '1e400'.length;
 export function checkExact(text: string): void {
   /** The names so far of each open object. */
   const open: (Set<string> | undefined)[] = [];
-  let [start, end] = [0, 0];
+  let start = 0;
+  let end = 0;
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
     if (code === 0x22) {

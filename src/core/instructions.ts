@@ -7,11 +7,14 @@ export interface Instructions {
   readonly answerSchema?: string | undefined;
 }
 
-/** In UTF-16 code units. A request with rows has room for both. */
-export const [maxPromptLength, maxSchemaLength] = [100_000, 32_000];
+// In UTF-16 code units. A request with rows has room for both.
+export const maxPromptLength = 100_000;
+export const maxSchemaLength = 32_000;
 
-/** A task requires one capability for each of its instructions, so that no agent gets it which would ignore them. */
-export const [promptsCapability, fieldsCapability] = ['quorate.prompts', 'quorate.fields'];
+// A task requires one capability for each of its instructions, so that no agent gets it which would ignore them.
+export const promptsCapability = 'quorate.prompts';
+export const fieldsCapability = 'quorate.fields';
+
 export const instructionCapabilities: readonly string[] = [promptsCapability, fieldsCapability];
 
 /** An agent with this capability would answer any text, so it gets only the tasks that are meant for it. */

@@ -36,7 +36,8 @@ export function endOfString(text: string, start: number): number {
 }
 
 function depthOf(text: string): number {
-  let [depth, deepest] = [0, 0];
+  let depth = 0;
+  let deepest = 0;
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
     if (code === 0x22) at = endOfString(text, at);
@@ -46,18 +47,22 @@ function depthOf(text: string): number {
   return deepest;
 }
 
-/**
- * Bytes of a list or an object, of a further item, and of a field, whose name may take a hidden class.
- * For a name that is a number, V8 may add 36 places.
- */
-const [listBytes, itemBytes, fieldBytes, numberedBytes] = [64, 16, 128, 300];
+/** Bytes of a list or an object. */
+const listBytes = 64;
+/** Bytes of a further item. */
+const itemBytes = 16;
+/** Bytes of a field, whose name may take a hidden class. */
+const fieldBytes = 128;
+/** Bytes of a field whose name is a number, for which V8 may add 36 places. */
+const numberedBytes = 300;
 
 /**
  * The most memory that the lists and objects of this JSON take once it is parsed. That may be 70 times its length. The
  * time to parse and serialize it grows likewise.
  */
 export function parsedBytesOf(text: string): number {
-  let [bytes, first] = [0, 0];
+  let bytes = 0;
+  let first = 0;
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
     if (code === 0x22) {

@@ -27,7 +27,9 @@ export interface SealedPlace {
 
 /** The longest value in bytes of UTF-8: with its length and its padding it has 64 KiB. */
 export const maxValueBytes = 64 * 1024 - 4;
-const [minPaddedBytes, keyBytes, tagBytes] = [256, 32, 16];
+const minPaddedBytes = 256;
+const keyBytes = 32;
+const tagBytes = 16;
 /** Each key encrypts one value, so the nonce may be constant. */
 const nonce = new Uint8Array(12);
 

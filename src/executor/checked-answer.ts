@@ -69,6 +69,7 @@ function readAnswer(answer: unknown, check: Validator.SchemaCheck): { readonly v
 /** The content of the only code block. With several blocks, any choice would be a guess. */
 function withoutFence(text: string): string {
   if (/^\s*[[{"]/.test(text)) return text;
-  const [start, end] = [text.indexOf('```'), text.lastIndexOf('```')];
+  const start = text.indexOf('```');
+  const end = text.lastIndexOf('```');
   return start === end ? text : text.slice(start + 3, end).replace(/^ ?json/i, '');
 }

@@ -11,7 +11,8 @@ import type { Store } from './store.ts';
 import { countersOf, type StreamDigest } from './streams.ts';
 
 const intervalMs = 250;
-const [minCompareMs, maxCompareMs] = [1000, 60_000];
+const minCompareMs = 1000;
+const maxCompareMs = 60_000;
 /** The interval for `hurryForMs` after a link came up or a loss was noticed. */
 const hurriedMs = 50;
 const hurryForMs = 2000;

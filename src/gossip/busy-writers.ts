@@ -2,8 +2,9 @@ import type { NodeId } from '../core/ids.ts';
 import type { BatchHeader } from './batch.ts';
 import { bootOf } from './dot.ts';
 
-/** A batch with at least `busyUpdates` updates marks its writer as busy for `busyMs`. */
-const [busyUpdates, busyMs] = [64, 1000];
+// A batch with at least `busyUpdates` updates marks its writer as busy for `busyMs`.
+const busyUpdates = 64;
+const busyMs = 1000;
 /** While its writer is busy, a batch counts as on its way for one to two of these periods. */
 const periodMs = 2000;
 

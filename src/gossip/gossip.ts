@@ -284,7 +284,10 @@ export class Gossip {
 
   /** The outstanding work; undefined if there is none. */
   takeReady(): GossipReady | undefined {
-    const [batches, messages, changed, suspects] = [this.#batches, this.#messages, this.#changed, this.refusals.takeSuspects()];
+    const batches = this.#batches;
+    const messages = this.#messages;
+    const changed = this.#changed;
+    const suspects = this.refusals.takeSuspects();
     if (batches.length + messages.length + changed.size + suspects.length === 0) return undefined;
     this.#batches = [];
     this.#messages = [];

@@ -73,8 +73,10 @@ interface Written {
   readonly parts: readonly PackedRecords<Uint8Array | undefined>[];
 }
 
-/** Bytes of an entry of the index, and about those of a block's head and keys. */
-const [entryBytes, headBytes] = [4, 100];
+/** Bytes of an entry of the index. */
+const entryBytes = 4;
+/** Approximate bytes of a block's head and keys. */
+const headBytes = 100;
 
 function written(block: Block, number: number): Written {
   const packed = packHistory(block.records);

@@ -12,8 +12,10 @@ interface Draft extends Block {
   readonly records: HistoryRecord[];
 }
 
-/** Approximate bytes of the small fields: of a record that begins a run, and of one that continues it. */
-const [firstBytes, furtherBytes] = [250, 20];
+/** Approximate bytes of the small fields of a record that begins a run. */
+const firstBytes = 250;
+/** The same for a record that continues a run. */
+const furtherBytes = 20;
 
 export function weightOfRecord(record: HistoryRecord, before?: HistoryRecord): number {
   const fixed = record.id.length + (before !== undefined && continuesRun(before, record) ? furtherBytes : firstBytes);

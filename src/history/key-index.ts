@@ -82,7 +82,8 @@ export class KeyIndex {
   *choose(heads: readonly BlockHead[], keys: readonly string[]): Routine<readonly BlockHead[]> {
     const hashes = keys.map(textHash);
     // Copies, because a shelf may be closed while the buckets are read.
-    const [closed, open] = [new Set(this.#closed), new Map(this.#hashes)];
+    const closed = new Set(this.#closed);
+    const open = new Map(this.#hashes);
     const found = new Set<number>();
     for (const bucket of new Set(closed.size === 0 ? [] : hashes.map((hash) => this.#bucketOf(hash)))) {
       const prints = new Prints(hashes.filter((hash) => this.#bucketOf(hash) === bucket));

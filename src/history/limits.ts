@@ -1,4 +1,5 @@
-const [kibibyte, mebibyte] = [2 ** 10, 2 ** 20];
+const kibibyte = 2 ** 10;
+const mebibyte = 2 ** 20;
 
 /** The sizes and times of a node's history. The simulator makes them small. */
 export const usualHistoryLimits = {

@@ -64,7 +64,8 @@ class View {
     const { store, state } = this.#context;
     const block = 'records' in source ? source : yield* store.read(source, full, choice);
     if (block === undefined && source.to > store.control.floor.position) this.#gaps.push(source);
-    const [{ history }, { from, to, firstTs, lastTs }] = [state(), this.#bounds];
+    const { history } = state();
+    const { from, to, firstTs, lastTs } = this.#bounds;
     const isWithin = ({ position, ts }: HistoryRecord): boolean => position >= from && position < to && ts >= firstTs && ts <= lastTs;
     const visible = block?.records.filter((record) => isWithin(record) && !history.isErased(record)) ?? [];
     return this.#isReversed ? visible.toReversed() : visible;
@@ -102,8 +103,10 @@ export function* lookUp(context: HistoryContext, lookup: Lookup, visit: RecordVi
 /** Visits the ends that meet a filter. */
 export function* scanEnds(context: HistoryContext, scan: EndScan, visit: EndVisitor): Routine<ReadOutcome> {
   const { state = taskStates.filter(isTerminal), maxExamined = context.limits.maxExamined } = scan;
-  const [view, retries] = [new View(context, scan), new Retries(context)];
-  const [sorts, meets] = [sortsOf(state), testOf(scan)];
+  const view = new View(context, scan);
+  const retries = new Retries(context);
+  const sorts = sortsOf(state);
+  const meets = testOf(scan);
   const sources = view.sources(view.heads.filter((head) => (head.sorts & sorts) !== 0 && mayHaveNames(head, scan)));
   let examined = 0;
   for (const source of sources) {

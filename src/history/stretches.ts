@@ -10,7 +10,10 @@ export function unionOf(stretches: readonly TimedStretch[]): readonly TimedStret
   for (const { from, to, firstTs, lastTs } of stretches.toSorted(byPosition)) {
     const last = union.at(-1);
     if (last === undefined || last.to < from) union.push({ from, to, firstTs, lastTs });
-    else if (last.to < to) [last.to, last.lastTs] = [to, lastTs];
+    else if (last.to < to) {
+      last.to = to;
+      last.lastTs = lastTs;
+    }
   }
   return union;
 }
@@ -22,7 +25,8 @@ export function uncovered(whole: TimedStretch, union: readonly TimedStretch[]): 
   for (const next of union) {
     if (next.to <= from || next.from >= whole.to) continue;
     if (next.from > from) parts.push({ from, to: next.from, firstTs, lastTs: next.firstTs });
-    [from, firstTs] = [next.to, next.lastTs];
+    from = next.to;
+    firstTs = next.lastTs;
   }
   return from < whole.to ? [...parts, { from, to: whole.to, firstTs, lastTs: whole.lastTs }] : parts;
 }
@@ -35,9 +39,11 @@ export const overlapsOf = (some: readonly RecordStretch[], others: readonly Reco
 
 /** The part of a block within a stretch that overlaps it. */
 export function clipped(block: Block, within: RecordStretch): Block {
-  const [from, to] = [Math.max(block.from, within.from), Math.min(block.to, within.to)];
+  const from = Math.max(block.from, within.from);
+  const to = Math.min(block.to, within.to);
   const records = block.records.filter(({ position }) => position >= from && position < to);
-  const [first, last] = [records[0], records.at(-1)];
+  const first = records[0];
+  const last = records.at(-1);
   const firstTs = first?.position === from ? first.ts : block.firstTs;
   return { from, to, firstTs, lastTs: last?.position === to - 1 ? last.ts : block.lastTs, records };
 }

@@ -81,7 +81,8 @@ export class Upkeep {
       this.#flushWaits.delete(wait);
       done();
     };
-    const [wait, cancel] = [{ draft, end }, timers.after(limits.snapshotWaitMs, end)];
+    const wait = { draft, end };
+    const cancel = timers.after(limits.snapshotWaitMs, end);
     this.#flushWaits.add(wait);
     return this.work();
   }
@@ -173,7 +174,8 @@ export class Upkeep {
   *#flush(): Routine<void> {
     const { store, drafts, state, clock } = this.#context;
     this.#flushedMs = clock.monotonicMs();
-    const [closed, { history }] = [drafts.close(), state()];
+    const closed = drafts.close();
+    const { history } = state();
     const blocks = store.newIn(closed).map((block) => withoutErased(block, history));
     if (blocks.length > 0) yield* store.add(blocks, history.erasedIndex);
     drafts.remove(closed);

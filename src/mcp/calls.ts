@@ -45,11 +45,14 @@ export interface McpCaller extends McpExchange {
   readonly trace: TraceHeaders;
 }
 
-/** Clients cut calls after 60 s, and some silent ones after 30 s. */
-const [maxSilentSeconds, maxHeldSeconds] = [25, 50];
+/** Some clients cut a silent call after 30 s. */
+const maxSilentSeconds = 25;
+/** Clients cut any call after 60 s. */
+const maxHeldSeconds = 50;
 /** Interval of progress notifications, and the longest look: after each one, the agent is renewed. */
 const sliceMs = 10_000;
-const [pollIntervalMs, taskTtlMs] = [5000, 24 * 3_600_000];
+const pollIntervalMs = 5000;
+const taskTtlMs = 24 * 3_600_000;
 
 const advice: Partial<Record<FailureCode, string>> = {
   invalid_argument: 'correct the arguments, and call again',

@@ -11,6 +11,7 @@ export const handleOf = (key: Uint8Array, purpose: 'me' | 'task', text: string):
 /** The text in a handle; undefined unless it was made with this key for this purpose. */
 export function textInHandle(key: Uint8Array, purpose: 'me' | 'task', handle: string): string | undefined {
   const text = handle.slice(0, Math.max(0, handle.lastIndexOf('.')));
-  const [given, right] = [Buffer.from(handle), Buffer.from(handleOf(key, purpose, text))];
+  const given = Buffer.from(handle);
+  const right = Buffer.from(handleOf(key, purpose, text));
   return given.length === right.length && timingSafeEqual(given, right) ? text : undefined;
 }

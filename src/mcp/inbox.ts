@@ -8,8 +8,10 @@ import { agentPath, type AgentStanding } from './standing.ts';
 
 /** Limit of the messages on one result. */
 const maxShown = 3;
-/** Limits of the broadcasts that wait: for one agent, and in characters for all. The oldest are dropped. */
-const [maxHeard, maxHeardText] = [100, 4 * 1024 * 1024];
+/** Limit of the broadcasts that wait for one agent. The oldest are dropped. */
+const maxHeard = 100;
+/** Limit of the characters that wait for all agents. */
+const maxHeardText = 4 * 1024 * 1024;
 const readTimeoutMs = 10_000;
 
 const mailboxSchema = pickFields(mailboxAnswer, 'items', 'unread', 'dropped');
@@ -45,7 +47,8 @@ export class Inboxes {
       this.#heard.push({ agent: name, swarm: String(swarm), from: `broadcast to ${String(swarm)}`, text });
     }
     if (broadcasts.length > 0) {
-      let [own, length] = [0, 0];
+      let own = 0;
+      let length = 0;
       const fits = ({ agent, text }: { agent: string; text: string }): boolean =>
         (agent !== name || ++own <= maxHeard) && (length += text.length + 1024) <= maxHeardText;
       this.#heard = this.#heard.toReversed().filter(fits).toReversed();

@@ -38,7 +38,8 @@ export function partOfOutcome(outcome: ToolOutcome, part: number): ToolOutcome {
   const omissions: Omission[] = [];
   fittingFields(outcome.data, maxDataBytes, '', omissions);
   const pieces = omissions.flatMap(piecesOf);
-  const [piece, parts] = [pieces[part - 1], pieces.length];
+  const piece = pieces[part - 1];
+  const parts = pieces.length;
   if (piece === undefined) throw new QuorateError(failure('invalid_argument', `part: is ${part}, but the result has ${parts}`));
   return {
     text: `Part ${part} of ${parts}, from ${piece.field}.`,

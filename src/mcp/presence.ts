@@ -6,7 +6,8 @@ import { agentPath, type AgentStanding, beatFor, type Me, renew } from './standi
 import type { McpIdentity, McpRegistration } from './tool.ts';
 import { generationSchema, reservationsEnded } from './tools/agents.ts';
 
-const [beatMs, retryMs] = [10_000, 1000];
+const beatMs = 10_000;
+const retryMs = 1000;
 
 /**
  * The agent of a bridge. It renews the registration and the lease for as long as the process lives, because a model
@@ -46,7 +47,8 @@ export class Presence implements McpIdentity {
   }
 
   onJoined(me: Me, registration: McpRegistration, client: string): Promise<string> {
-    [this.#me, this.registration] = [me, registration];
+    this.#me = me;
+    this.registration = registration;
     this.#onName(me.name, client);
     return Promise.resolve(me.name);
   }

@@ -27,7 +27,8 @@ export class Bill {
   }
 
   charge({ input, cached, cacheWritten, output }: TokenCounts): Usage {
-    const [prices, tokens] = [this.#prices, input + output];
+    const prices = this.#prices;
+    const tokens = input + output;
     if (prices === undefined) return { tokens };
     const uncached = input - cached - cacheWritten + cacheWriteFactor * cacheWritten;
     const due = this.#carriedMillionths + uncached * prices.input + cached * prices.cached + output * prices.output;

@@ -29,7 +29,9 @@ export function plainerMode(mode: JsonMode, { answerSchema }: WorkerTask): JsonM
  * many servers don't show `response_format` to their model.
  */
 export function chatRequestOf(task: WorkerTask, later: readonly ChatMessage[], mode: JsonMode): ChatRequest {
-  const [question, rule, schema] = [questionOf(task), formatRuleOf(task), task.answerSchema];
+  const question = questionOf(task);
+  const rule = formatRuleOf(task);
+  const schema = task.answerSchema;
   if (schema === undefined || rule === undefined || mode === 'prompt')
     return { messages: [{ role: 'user', content: paragraphsOf(question, rule) }, ...later] };
   return {

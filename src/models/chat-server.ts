@@ -12,7 +12,8 @@ export interface ChatServerOptions {
   readonly env?: Environment;
 }
 
-const [connectMs, maxTextBytes] = [30_000, 8 * 2 ** 20];
+const connectMs = 30_000;
+const maxTextBytes = 8 * 2 ** 20;
 /** A shorter key is a placeholder such as `ollama`, which a true answer may contain. */
 const minSecretLength = 12;
 
@@ -35,7 +36,8 @@ export class ChatServer {
 
   /** @throws the signal's reason. Every other failure is a reply. */
   async complete(request: object, signal: AbortSignal): Promise<ChatReply> {
-    const [[first, second], sent] = [this.#paths, JSON.stringify(request)];
+    const [first, second] = this.#paths;
+    const sent = JSON.stringify(request);
     try {
       const exchange = await this.#post(first, sent, signal);
       const other = exchange.status === 404 && second !== undefined ? await this.#post(second, sent, signal) : exchange;

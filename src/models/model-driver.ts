@@ -35,8 +35,10 @@ const retryPausesMs: { readonly [Fault in ChatReply['is']]?: readonly number[] }
   outage: [200, 800],
   crowded: [200, 800, 2000, 4000, 8000],
 };
-/** A correction waits out so many limits of up to this length, because a release would lose a paid answer. */
-const [maxLimitsInTurn, maxLimitMs] = [5, 120_000];
+/** A correction waits out this many usage limits, because a release would lose a paid answer. */
+const maxLimitsInTurn = 5;
+/** The longest usage limit that a correction waits out. */
+const maxLimitMs = 120_000;
 /** The cluster's first rest if the server names no time. By then the cluster also knows of a longer rest. */
 const firstRestMs = 5000;
 /** For a task without a timeout of its own, so that a server which hangs can't hold it forever. */
@@ -144,7 +146,7 @@ export class ModelDriver implements Driver {
   }
 
   async #askWithRetries(execution: Execution, request: ChatRequest, hasPaidAnswer: boolean): Promise<ChatReply> {
-    for (let [limits, retries] = [0, 0]; ;) {
+    for (let limits = 0, retries = 0; ;) {
       const known = this.#presentLimit();
       const reply = known ?? (await this.#ask(execution, request));
       const { is, retryAfterMs } = reply;

@@ -28,7 +28,8 @@ export function proxyFor(url: URL, env: Environment): URL | undefined {
 function isException(entry: string, { hostname, port }: URL): boolean {
   const [, place = entry, ownPort] = /^(\[.*]|[^:]*):(\d+)$/.exec(entry) ?? [];
   if (ownPort !== undefined && ownPort !== (port || '443')) return false;
-  const [host, [name = '', bits]] = [bareHost(hostname), bareHost(place).split('/')];
+  const host = bareHost(hostname);
+  const [name = '', bits] = bareHost(place).split('/');
   if (name === '*') return true;
   if (isIP(host) === 0) return name !== '' && `.${host}`.endsWith(`.${name.replace(/^\*?\./, '')}`);
   const [family, length] = isIP(host) === 4 ? (['ipv4', 32] as const) : (['ipv6', 128] as const);

@@ -100,7 +100,8 @@ function maximalCliques(count: number, isAdjacent: Adjacent): number[][] {
     const pivot = vertices
       .filter((i) => ((candidates | excluded) & (1 << i)) !== 0)
       .reduce((best, i) => (bitCount(candidates & (neighbours[i] ?? 0)) > bitCount(candidates & (neighbours[best] ?? 0)) ? i : best));
-    let [open, tried] = [candidates, excluded];
+    let open = candidates;
+    let tried = excluded;
     for (const i of vertices) {
       const bit = 1 << i;
       if ((candidates & ~(neighbours[pivot] ?? 0) & bit) === 0) continue;

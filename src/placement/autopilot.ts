@@ -118,7 +118,8 @@ function holdOf(view: LeaderView, { exchange }: Finding): Omit<Finding, 'exchang
   if (!isClean(split)) return { reason: 'split', detail: `the split is of the class ${split}; see \`quorate partition status\`` };
   if (permit !== undefined) return { reason: 'permit', detail: `${permit} has the permit to restart` };
   if (exchange === undefined || view.approved !== undefined) return undefined;
-  const [servingMs, steadyMs] = [Math.min(settlingMs, policy.replaceAfterMs), Math.min(policy.stableForMs, policy.replaceAfterMs)];
+  const servingMs = Math.min(settlingMs, policy.replaceAfterMs);
+  const steadyMs = Math.min(policy.stableForMs, policy.replaceAfterMs);
   if (servedMs < servingMs)
     return { reason: 'new_leader', detail: `the leader has served for ${seconds(servedMs)} of ${seconds(servingMs)}` };
   if (calmMs < steadyMs) return { reason: 'split', detail: `the links have been steady for ${seconds(calmMs)} of ${seconds(steadyMs)}` };

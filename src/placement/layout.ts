@@ -18,8 +18,9 @@ export interface Located {
   readonly labels?: Readonly<Record<string, string>> | undefined;
 }
 
-/** Limits of a layout. Every node reads it for each election. */
-export const [maxRegions, maxVoters] = [16, 99];
+// Limits of a layout. Every node reads it for each election.
+export const maxRegions = 16;
+export const maxVoters = 99;
 
 /** A layout's names begin with a letter, so that an object keeps them in their order. */
 export const regionPattern = /^[a-zA-Z][\w.-]{0,62}$/;
@@ -81,8 +82,10 @@ export function flawOfLayout({ survive, voters, leaders }: Layout, isGuarded: bo
   return loss && `${textOfLoss(loss, total)}; spread the voters over three regions, such as 2+2+2, or survive only a zone`;
 }
 
-/** Three voters survive a zone. Six are the fewest that survive a region, and two nodes anywhere. */
-const [zoneVoters, regionVoters] = [3, 6];
+/** Three voters survive the loss of a zone. */
+const zoneVoters = 3;
+/** Six voters are the fewest that survive the loss of a region, and of two nodes anywhere. */
+const regionVoters = 6;
 
 /**
  * The layout for so many nodes in each region; the other nodes are spares. Regions lead in the order given. To survive

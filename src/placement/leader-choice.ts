@@ -58,8 +58,9 @@ export interface LeaderMove {
 
 /** Time between two tries of a node that leads last. One that fails holds up writes for an election timeout. */
 const shortPauseMs = 5000;
-/** Moves to one voter within this time. It may have written the labels, the layout and `calmMs` to draw the lead. */
-const [maxMoves, movesMs] = [3, 180_000];
+// Moves to one voter within this time. It may have written the labels, the layout and `calmMs` to draw the lead.
+const maxMoves = 3;
+const movesMs = 180_000;
 /** Half of the highest score: its timers were late four times more often than it recovered. */
 const slowScore = 4;
 

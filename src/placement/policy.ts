@@ -12,5 +12,6 @@ export interface Policy {
 
 export const defaultPolicy: Policy = { mode: 'advise', replaceAfterMs: 300_000, stableForMs: 30_000 };
 
-/** Limits of both durations. */
-export const [minPolicyMs, maxPolicyMs] = [1000, 7 * 86_400_000];
+// Limits of both durations.
+export const minPolicyMs = 1000;
+export const maxPolicyMs = 7 * 86_400_000;

@@ -9,8 +9,9 @@ import { codeOf } from '../core/errors.ts';
 
 export type LockMode = 'shared' | 'alone';
 
-/** A holder touches its file, so that a frozen process, or a pid from before a reboot, holds up no other process. */
-const [touchMs, staleMs] = [2000, 20_000];
+// A holder touches its file, so that a frozen process, or a pid from before a reboot, holds up no other process.
+const touchMs = 2000;
+const staleMs = 20_000;
 
 /** Runs `use` under the lock in `folder`, and tells whether it had another holder at the same time. */
 export async function withFolderLock<Value>(
@@ -51,7 +52,8 @@ async function tryToEnter(folder: string, own: string, mode: LockMode): Promise<
 async function holdersIn(folder: string): Promise<string[]> {
   const holders: string[] = [];
   for (const name of await readdir(folder)) {
-    const [file, pid] = [join(folder, name), Number.parseInt(name, 10)];
+    const file = join(folder, name);
+    const pid = Number.parseInt(name, 10);
     // After a pause of the whole machine every file is old, so its holder gets time to touch it again.
     if (exists(pid) && ((await ageMsOf(file)) ?? 0) >= staleMs) await pause(2 * touchMs);
     const ageMs = await ageMsOf(file);

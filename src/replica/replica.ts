@@ -89,7 +89,8 @@ export class Replica {
   #hasSentHeartbeat = false;
 
   constructor(options: ReplicaOptions, given: ReplicaPorts, stored: StoredState, state: ClusterState) {
-    const [{ id, guard, electionTimeoutMs }, { clock, logger, random }] = [options, given];
+    const { id, guard, electionTimeoutMs } = options;
+    const { clock, logger, random } = given;
     const budgets = new Budgets<NodeId>(clock, undefined, given.onRefused);
     const ports = { ...given, keys: { ...given.keys, verify: budgets.paid(given.keys.verify) } };
     const nowMs = clock.monotonicMs();

@@ -11,7 +11,8 @@ export function batchValueOf(commands: readonly SingleCommand[], results: readon
   const spans: { count: number; result: CommandResult }[] = [];
   let at = 0;
   for (const result of results) {
-    const [last, command] = [spans[spans.length - 1], commands[at++]];
+    const last = spans[spans.length - 1];
+    const command = commands[at++];
     if (last !== undefined && continues(last.result, result, command)) last.count++;
     else spans.push({ count: 1, result });
   }

@@ -49,7 +49,8 @@ export function batchCodec<Item extends { readonly op: string }>(
       return batch instanceof Flaw ? batch.in('Batch') : batch;
     },
     write(batch, to) {
-      const [kind, { commands, idempotencyKeys }] = [kindOf(batch), batch];
+      const kind = kindOf(batch);
+      const { commands, idempotencyKeys } = batch;
       to.push(number);
       layout.write({ kind: kind.number, count: commands.length, idempotencyKeys, columns: kind.columns.write(commands) }, to);
     },

@@ -34,7 +34,8 @@ export function json<T>(maxLength: number, field: Field<T>): Field<T> {
 
 /** An object with these fields and no others. A missing field is read as null. */
 export function shape<F extends Fields>(fields: F): Field<ValuesOf<F>> {
-  const [names, all] = [Object.keys(fields), group(fields)];
+  const names = Object.keys(fields);
+  const all = group(fields);
   return reading((value) => {
     if (!isObject(value)) return new Flaw(`${described(value)}; expected an object`);
     const unknown = Object.keys(value).find((name) => !names.includes(name));

@@ -205,10 +205,14 @@ export class Sessions {
    */
   #boundResults(except: Session): void {
     if (this.#results <= this.#limits.maxResults) return;
-    let [found, foundIndex]: [Session | undefined, LogIndex] = [undefined, Infinity];
+    let found: Session | undefined = undefined;
+    let foundIndex: LogIndex = Infinity;
     for (const session of this.#sessions.values()) {
       const index = session.results.get(session.results.oldest ?? 0)?.result.index ?? Infinity;
-      if (index < foundIndex && session !== except) [found, foundIndex] = [session, index];
+      if (index < foundIndex && session !== except) {
+        found = session;
+        foundIndex = index;
+      }
     }
     if (found !== undefined) this.#drop(found);
   }

@@ -57,7 +57,9 @@ const tag = text(1, maxNameLength);
 const labelName = text(1, taskLabels.name);
 const unit = where(text(1, 32), (given) => unitPattern.test(given), `a unit must match ${unitPattern.source}`);
 const amount = decimal(0, maxAmount);
-const [priority, attempts, lease] = [whole(0, maxPriority), whole(1, maxAttempts), whole(leaseMs.min, leaseMs.max)];
+const priority = whole(0, maxPriority);
+const attempts = whole(1, maxAttempts);
+const lease = whole(leaseMs.min, leaseMs.max);
 const attemptTimeout = optional(whole(attemptTimeoutMs.min, attemptTimeoutMs.max));
 const backoff = { baseMs: whole(0, maxBackoffMs), factor: decimal(1, maxBackoffFactor), maxMs: whole(0, maxBackoffMs) };
 
@@ -89,7 +91,8 @@ export const optionsShape: Field<TaskOptions> = shape({
   prompt: optional(text(1, maxPromptLength)),
   answerSchema: optional(text(1, maxSchemaLength)),
 } satisfies Record<OptionName, unknown>);
-const [shortOptions, longOptions] = [json(64 * 1024, optionsShape), json(384 * 1024, optionsShape)];
+const shortOptions = json(64 * 1024, optionsShape);
+const longOptions = json(384 * 1024, optionsShape);
 /** Only options with instructions may be long, because earlier state versions have the shorter limit. */
 const optionsField: Field<TaskOptions> = {
   ...shortOptions,

@@ -173,7 +173,8 @@ export async function answerWith<T>(promise: Promise<T>, done: (error: Error | u
  * deletes a key just outside each end of the range, of a length that no real key has.
  */
 export async function reclaimRange(db: Database, first: Uint8Array, last: Uint8Array): Promise<void> {
-  const [stem, byte = 0] = [first.subarray(0, -1), first.at(-1)];
+  const stem = first.subarray(0, -1);
+  const byte = first.at(-1) ?? 0;
   const outside = [byte === 0 ? stem : concatBytes([stem, Uint8Array.of(byte - 1, 0)]), concatBytes([last, Uint8Array.of(0)])];
   await db.compactRange(first, last);
   await db.batch(outside.map((key) => ({ type: 'del', key })));

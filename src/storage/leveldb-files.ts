@@ -328,7 +328,14 @@ export class Varints {
 /** Eight tables, so that eight bytes are looked up independently of each other ("slicing by 8"). */
 const tables = makeTables();
 const table = (n: number): Uint32Array => tables.subarray(256 * n, 256 * (n + 1));
-const [t0, t1, t2, t3, t4, t5, t6, t7] = [table(0), table(1), table(2), table(3), table(4), table(5), table(6), table(7)];
+const t0 = table(0);
+const t1 = table(1);
+const t2 = table(2);
+const t3 = table(3);
+const t4 = table(4);
+const t5 = table(5);
+const t6 = table(6);
+const t7 = table(7);
 
 function makeTables(): Uint32Array {
   const all = new Uint32Array(8 * 256);

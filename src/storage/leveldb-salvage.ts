@@ -130,7 +130,9 @@ function* tableChanges(bytes: Buffer): Generator<Change> {
  * restart points, type 0 and its checksum. The blocks after the data, a filter or an empty one, are left out.
  */
 function* blocksByChecksum(bytes: Buffer): Generator<BlockHandle> {
-  let [offset, summed, crc] = [0, 0, 0];
+  let offset = 0;
+  let summed = 0;
+  let crc = 0;
   for (let end = emptyBlockBytes; end + blockTrailerBytes <= bytes.length; end++) {
     if (bytes[end] !== 0 || bytes.readUInt16LE(end - 2) !== 0 || bytes.readUInt16LE(end - 4) === 0) continue;
     crc = crc32c(bytes.subarray(summed, end + 1), crc);
@@ -139,7 +141,9 @@ function* blocksByChecksum(bytes: Buffer): Generator<BlockHandle> {
     if (end - offset === emptyBlockBytes) return;
     yield { offset, size: end - offset };
     offset = end + blockTrailerBytes;
-    [summed, crc, end] = [offset, 0, offset];
+    summed = offset;
+    crc = 0;
+    end = offset;
   }
 }
 

@@ -253,7 +253,8 @@ const isOfStore = (name: string): boolean => ['db', snapshotsDirectory].includes
 
 /** Moves the store in a mount into a directory within it, and deletes what was there before. May be repeated. */
 async function moveContents(directory: string): Promise<string> {
-  const [aside, moving] = [join(directory, mountedAside), join(directory, mountedMoving)];
+  const aside = join(directory, mountedAside);
+  const moving = join(directory, mountedMoving);
   await rm(aside, { recursive: true, force: true });
   await mkdir(moving, { recursive: true });
   await syncPath(directory);

@@ -35,7 +35,8 @@ export async function copyStore(directory: string, copy: string, { isRebuilt, is
   await rm(copy, { recursive: true, force: true });
   const from = await realpath(directory);
   const guards = (await readdir(from)).filter((name) => name.startsWith('guard-'));
-  const [database, snapshots] = [await filesOf(from, 'db'), await filesOf(from, snapshotsDirectory)];
+  const database = await filesOf(from, 'db');
+  const snapshots = await filesOf(from, snapshotsDirectory);
   await checkRoomFor(directory, [...guards, ...database, ...(isForReading ? [] : snapshots)], dirname(copy));
   // Otherwise the error would name the link.
   if (isForReading && database.includes(lockFile)) await access(join(from, lockFile), constants.W_OK);

@@ -190,7 +190,9 @@ function lacksLastNames(narrow: LineCells, wide: LineCells, below: readonly Line
 function headerAmong(rows: readonly LineCells[], origin: Origin): Header | undefined {
   const { name } = origin;
   const at = isIndexedColumn(rows) ? 0 : firstWideIn(rows);
-  const [first, wide, next] = [rows[0], rows[at], rows[at + 1]];
+  const first = rows[0];
+  const wide = rows[at];
+  const next = rows[at + 1];
   if (first === undefined || wide === undefined) return undefined;
   const header = headerAround(rows, wide, true);
   if (header.doubtfulLine !== undefined)

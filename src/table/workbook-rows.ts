@@ -14,8 +14,10 @@ import { type ShownRow, shownRows } from './workbook/shown-rows.ts';
 import { type StoredRow, storedRows } from './workbook/stored-rows.ts';
 import { openWorkbook, type Workbook, type Worksheet } from './workbook/workbook.ts';
 
-/** The lines that may be a part of the header: so many above the line that the user names, and so many below. */
-const [linesAbove, linesBelow] = [3, 1000];
+/** The lines above the one that the user names that may be a part of the header. */
+const linesAbove = 3;
+/** The same for the lines below it. */
+const linesBelow = 1000;
 
 /** The rows of one sheet of a workbook, with the texts that its cells show. @throws ListError */
 export async function workbookRows(file: FileBytes, flags: LayoutFlags, note: Remark): Promise<ListRows> {

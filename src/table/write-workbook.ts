@@ -9,8 +9,9 @@ import { generalFormat, numberFormatOf } from './workbook/number-formats.ts';
 
 type Cell = string | number | boolean | null;
 
-/** The width of a column, in characters. */
-const [minWidth, maxWidth] = [10, 60];
+// The width of a column, in characters.
+const minWidth = 10;
+const maxWidth = 60;
 /** Without wrapping, a long answer is hidden by its neighbour. */
 const style = { alignment: { horizontal: 'left', vertical: 'top', wrapText: true } } as const;
 const cutMark = '… [cut]';
@@ -29,7 +30,8 @@ export async function* workbookBytes(
   const formats = columns.map(({ format }) => format && numberFormatOf(0, format).pattern);
   const rest = pages[Symbol.asyncIterator]();
   const first = await rest.next();
-  let [cuts, firstCut] = [0, ''];
+  let cuts = 0;
+  let firstCut = '';
   const layout: ColumnDef[] = columns.map((column) => ({ style, width: widthOf(column, first.done === true ? [] : first.value) }));
   // The library has only formats of columns. It writes a row before it asks for the next, so each row can set them.
   function cellsOf(row: TableRow): Cell[] {

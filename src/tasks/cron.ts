@@ -57,13 +57,17 @@ export class CronDates {
   /** The last date up to `ts`, given one such date. Halves the time between them, because it may be years. */
   lastUntil(known: number, ts: number): number {
     const cron = this.#within(known, ts);
-    let [last, from, to] = [known, known, ts];
+    let last = known;
+    let from = known;
+    let to = ts;
     while (from < to) {
       // The first probe ends the search if no date was missed.
       const middle = from === known ? from : Math.floor((from + to) / 2);
       const next = this.#next(cron, middle);
-      if (next !== undefined && next <= ts) [last, from] = [next, next];
-      else to = middle;
+      if (next !== undefined && next <= ts) {
+        last = next;
+        from = next;
+      } else to = middle;
     }
     return last;
   }

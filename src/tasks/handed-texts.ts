@@ -24,7 +24,8 @@ export function textsOf(
   task: Task,
   tables: { readonly tasks: { get(id: TaskId): Task | undefined }; readonly batches: Batches },
 ): HandedTexts {
-  const [{ payload, extras }, { tasks }] = [task, tables];
+  const { payload, extras } = task;
+  const { tasks } = tables;
   let left = maxResultsText;
   const resultOf = ({ id, state, result }: Task) => {
     const fits = result !== undefined && result.length <= left;

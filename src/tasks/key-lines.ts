@@ -122,7 +122,8 @@ export class KeyLines {
     const before = this.#offered.get(key) ?? noOffer;
     const now = this.#holders.has(key) || this.#freed.has(key) ? noOffer : { head: this.#headOf(task), firsts: change(before.firsts) };
     if (now.head === before.head && now.firsts === before.firsts) return;
-    const [were, are] = [tasksOf(before), tasksOf(now)];
+    const were = tasksOf(before);
+    const are = tasksOf(now);
     for (const each of were) if (!are.includes(each)) this.#lanes.remove(each);
     for (const each of are) if (!were.includes(each)) this.#lanes.add(each);
     if (are.length === 0) this.#offered.delete(key);

@@ -18,7 +18,8 @@ const maxAdvance = 1_000;
 
 /** Limit of remembered groups of which a task was assigned. */
 const maxServed = 256;
-const [groupBytes, laneBytes] = [400, 450];
+const groupBytes = 400;
+const laneBytes = 450;
 
 export type PendingView = Pick<
   PendingTasks,

@@ -29,7 +29,8 @@ const maxScored = 16;
 /** Ties go to the larger weight, then to the agent whose last task is longest ago, then to the smaller id. */
 function isBefore(a: Place, b: Place): boolean {
   if (a.order !== b.order) return a.order < b.order;
-  const [first, second] = [a.member.agent, b.member.agent];
+  const first = a.member.agent;
+  const second = b.member.agent;
   if (first.weight !== second.weight) return first.weight > second.weight;
   return a.turn === b.turn ? first.id < second.id : a.turn < b.turn;
 }

@@ -28,10 +28,12 @@ interface Tables {
 }
 type Moment = Tables & { readonly ts: number };
 
-/** Rests of unknown length double from the first to the last. */
-const [firstMs, lastMs] = [5000, 600_000];
-/** Otherwise a wrong reset time would let an agent take and return tasks without a pause, or idle it for weeks. */
-const [shortestMs, longestMs] = [1000, 7 * 86_400_000];
+// Rests of unknown length double from the first to the last.
+const firstMs = 5000;
+const lastMs = 600_000;
+// Otherwise a wrong reset time would let an agent take and return tasks without a pause, or idle it for weeks.
+const shortestMs = 1000;
+const longestMs = 7 * 86_400_000;
 /** The spread is half of the rest, up to this. */
 const maxSpreadMs = 300_000;
 

@@ -4,13 +4,17 @@ import { globTest } from '../core/glob.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { type Routed, type Rule, valueFor } from './rule.ts';
 
-/** Limits of the cache: its entries, and the length of the values that one may have. */
-const [maxCached, maxCachedLength] = [10_000, 512];
+/** Limit of the cache's entries. */
+const maxCached = 10_000;
+/** Limit of the length of the values in one entry. */
+const maxCachedLength = 512;
 /**
- * Limits of the instructions of one regular expression, and of all together. Every node matches in `apply`, and a
- * client's label can make that take a step for each instruction and character.
+ * Limit of the instructions of one regular expression. Every node matches in `apply`, and a client's label can make
+ * that take a step for each instruction and character.
  */
-const [maxProgramSize, maxTotalSize] = [100, 1024];
+const maxProgramSize = 100;
+/** The same for all regular expressions together. */
+const maxTotalSize = 1024;
 
 type Test = (value: string) => boolean;
 

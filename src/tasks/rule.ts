@@ -53,8 +53,9 @@ function weighted(targets: readonly RuleTarget[], hash: number): string | undefi
   return targets.find(({ weight }) => (rest -= weight) < 0)?.queue;
 }
 
-/** Limits of the work of compiling, which is done before instructions are counted. Each allows for some 50 ms. */
-const [maxUnrolled, maxUnicodeClasses] = [10_000, 128];
+// Limits of the work of compiling, which is done before instructions are counted. Each allows for some 50 ms.
+const maxUnrolled = 10_000;
+const maxUnicodeClasses = 128;
 /** For all expressions together: a part that nothing can match is compiled too, but leaves no instructions. */
 const maxAllUnrolled = 40_000;
 
@@ -63,7 +64,8 @@ const maxAllUnrolled = 40_000;
  * expression can take a second.
  */
 export function excessOf(rules: readonly Rule[]): string | undefined {
-  let [unrolled, classes] = [0, 0];
+  let unrolled = 0;
+  let classes = 0;
   for (const { id, when } of rules)
     for (const [name, condition] of Object.entries(when)) {
       if (typeof condition === 'string') continue;
@@ -80,7 +82,8 @@ export function excessOf(rules: readonly Rule[]): string | undefined {
 
 /** An upper bound of the length of an expression whose counts are written out. */
 function unrolledLength(text: string): number {
-  let [length, copies] = [text.length, 1];
+  let length = text.length;
+  let copies = 1;
   // After an empty \Q\E, a count applies to what stands before that, which may be a group.
   for (const [, group, count] of text.matchAll(/(\)|\\E)?\{(?:\d+,)?([1-9]\d{0,2}|1000),?\}/g))
     if (group === undefined) length += Number(count);

@@ -352,7 +352,8 @@ class Round {
  */
 function closeGaps(lines: readonly Line[]): void {
   if (lines.length < 2) return;
-  let [lowest, shift] = [Infinity, 0];
+  let lowest = Infinity;
+  let shift = 0;
   for (const { queue, turns } of lines.toSorted((a, b) => b.turns.pass - a.turns.pass)) {
     if (lowest < Infinity) shift = Math.max(shift, lowest - turns.pass);
     turns.pass += shift;

@@ -47,10 +47,14 @@ export function wantedOf(
   const unwanted = new Set<string>();
   const from = memory.nextOverdue < overdue.length ? memory.nextOverdue : 0;
   memory.nextOverdue = 0;
-  let [lookups, isResumed] = [0, false];
+  let lookups = 0;
+  let isResumed = false;
 
   const mayLookAt = (at: number): boolean => {
-    if (lookups >= maxLookups && !isResumed && at >= from) [lookups, isResumed] = [0, true];
+    if (lookups >= maxLookups && !isResumed && at >= from) {
+      lookups = 0;
+      isResumed = true;
+    }
     if (lookups++ < maxLookups) return true;
     if (isResumed) memory.nextOverdue ||= at;
     return false;
@@ -64,7 +68,9 @@ export function wantedOf(
     let isHolderAsking = false;
     for (const id of demand.keys()) {
       lookups++;
-      const [asked, agent, used] = [demand.get(id), tables.registry.get(id), slotsUsed.get(id) ?? 0];
+      const asked = demand.get(id);
+      const agent = tables.registry.get(id);
+      const used = slotsUsed.get(id) ?? 0;
       if (asked === undefined || agent === undefined || asked.types?.has(task.type) === false) continue;
       const byType = typedLeft.get(id) ?? asked.byType;
       if (!mayWorkIn(tables, task.swarm, agent) || (byType !== undefined && !hasSlot(byType, task.type))) continue;
@@ -102,7 +108,9 @@ export function wantedOf(
 function obstacleTest(tables: GateTables, ts: number): (task: Task) => boolean {
   const placesFreed = new Map<string, number>();
   return (task) => {
-    const [queue, tally, freed] = [tables.queues.of(task), tables.tasks.of(task.queue), placesFreed.get(task.queue) ?? 0];
+    const queue = tables.queues.of(task);
+    const tally = tables.tasks.of(task.queue);
+    const freed = placesFreed.get(task.queue) ?? 0;
     if (queue.pause !== undefined) return false;
     if (task.extras?.key !== undefined && tables.tasks.keys.isAwaited(task)) return true;
     const isFull = [runningGate, budgetGate].some((gate) => gate.room(queue, tally.held, ts) < 1 && gate.room(queue, 0, ts) >= 1);

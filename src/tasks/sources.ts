@@ -27,7 +27,8 @@ const overrides = (own: StoredSource | undefined, shared: StoredSource | undefin
 
 export function sourcePlaceOf<Owner extends Task>(tables: Tables, task: Owner): SourcePlace<Owner> {
   const owner = raceOf(tables, task) ?? task;
-  const [own, batch] = [owner.extras?.source, tables.batches.get(owner.extras?.batch)];
+  const own = owner.extras?.source;
+  const batch = tables.batches.get(owner.extras?.batch);
   const isShared = batch !== undefined && isRowOf(batch, owner) && !overrides(own, batch.source);
   return isShared ? { source: batch.source, owner, batch } : { source: own, owner, batch: undefined };
 }

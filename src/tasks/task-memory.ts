@@ -1,10 +1,18 @@
 import { type Run, sumOver } from './runs.ts';
 import type { SharedFields, StoredTask } from './stored-task.ts';
 
-/** Approximate bytes of a task, of its extras, and of each step of its history, when it was read from a snapshot. */
-const [taskBytes, extrasBytes, stepBytes] = [950, 450, 130];
-/** The same for an item of a list, for a field of an object, and for the places of a key in `KeyLines`. */
-const [itemBytes, fieldBytes, keyBytes] = [60, 200, 500];
+/** Approximate bytes of a task that was read from a snapshot. */
+const taskBytes = 950;
+/** The same for its extras. */
+const extrasBytes = 450;
+/** The same for each step of its history. */
+const stepBytes = 130;
+/** The same for an item of a list. */
+const itemBytes = 60;
+/** The same for a field of an object. */
+const fieldBytes = 200;
+/** The same for the places of a key in `KeyLines`. */
+const keyBytes = 500;
 /** The same for an open wait with a few names. */
 const waitBytes = 800;
 

@@ -253,7 +253,8 @@ export class TaskTable {
         ? (state === undefined ? this.#all : this.#byState[state])[way](isEarlier)
         : this.#correlated[way]((task) => correlationOf(task) < correlation || (correlationOf(task) === correlation && isEarlier(task)));
     const items: Task[] = [];
-    let [scanned, last] = [0, after];
+    let scanned = 0;
+    let last = after;
     for (const task of source) {
       if (correlation !== undefined && correlationOf(task) !== correlation) break;
       if (items.length >= limit || scanned >= maxScanned) return { items, next: last };

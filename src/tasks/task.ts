@@ -157,8 +157,11 @@ interface HistoryItem {
 /** Limit of assignments in one AssignTasks command. At most `narrow`, so that fences are unique. */
 export const maxAssignmentsPerCommand = 512;
 
-/** Fences of one index: `wide` below `narrowFrom`, then `narrow`, because a recovery skips more than 2^53 / wide. */
-const [wide, narrow, narrowFrom] = [2 ** 16, 2 ** 9, 2 ** 36];
+// Fences of one index: `wide` below `narrowFrom`, then `narrow`, because a recovery skips more than 2^53 / wide.
+const wide = 2 ** 16;
+const narrow = 2 ** 9;
+const narrowFrom = 2 ** 36;
+
 const firstNarrow = narrowFrom * wide;
 
 /** The last index whose fences are exact in a double, about 8.8 * 10^12. */

@@ -176,7 +176,8 @@ export class Workers {
     const stays = conditions.length === 0 ? undefined : (worker: FreeAgent): boolean => conditions.every((holds) => holds(worker));
     const awaited = awaitedFor(this.#facts.work, task, this.#facts.ts);
     if (awaited !== undefined) {
-      const [worker, pool] = [this.#of(awaited), new Pool(strategies[strategy], stays)];
+      const worker = this.#of(awaited);
+      const pool = new Pool(strategies[strategy], stays);
       if (worker?.types.some((each) => (each ?? type) === type) === true && isAble(this.#facts.work, group, worker.agent)) pool.add(worker);
       return [pool];
     }
@@ -229,7 +230,8 @@ export class Workers {
 
   #look(id: AgentId): Asking | undefined {
     const { work, demand, ts, memory } = this.#facts;
-    const [asked, agent] = [demand.get(id), work.registry.get(id)];
+    const asked = demand.get(id);
+    const agent = work.registry.get(id);
     if (asked === undefined || agent?.state !== 'up' || isBackup(work, agent)) return undefined;
     const coming = this.#coming.get(id) ?? 0;
     const free = memory.reserved.has(id) ? 0 : Math.max(0, Math.min(asked.slots, roomAt(work, agent, ts, true, false) - coming));

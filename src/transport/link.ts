@@ -92,7 +92,8 @@ export class PeerLink {
   hasMovedTo(connection: Connection): boolean {
     const hostOf = ({ remoteAddr }: Connection): string | undefined =>
       remoteAddr.getComponents().find(({ name }) => name.startsWith('ip'))?.value;
-    const [before, now] = [this.#acceptedOn && hostOf(this.#acceptedOn), hostOf(connection)];
+    const before = this.#acceptedOn && hostOf(this.#acceptedOn);
+    const now = hostOf(connection);
     return before !== undefined && now !== undefined && before !== now;
   }
 

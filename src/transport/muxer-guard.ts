@@ -2,8 +2,10 @@
 export const maxWindowBytes = 4 * 1024 * 1024;
 /** New streams and pings in a second. A member opens two streams on a connection, and pings twice a minute. */
 const maxRequests = 64;
-/** The time that each frame takes of its connection: 4,000 pass in a second, and a second's worth at once. */
-const [frameMs, burstMs] = [0.25, 1000];
+/** The time that each frame takes of its connection, so that 4,000 pass in a second. */
+const frameMs = 0.25;
+/** A second's worth of frames may pass at once. */
+const burstMs = 1000;
 
 /** A header of yamux: version u8, type u8, flags u16, stream u32, length u32, big endian. */
 const headerBytes = 12;

@@ -65,7 +65,8 @@ export class PeerAddresses<Member extends HostPort> {
   }
 
   onReached(peer: NodeId, { host, port }: HostPort): void {
-    const [last, before] = [{ host, port }, this.#reached.get(peer)];
+    const last = { host, port };
+    const before = this.#reached.get(peer);
     if (this.#told.has(peer) && !isSame(last, before?.last)) this.#reached.set(peer, { first: before?.first ?? last, last });
   }
 

@@ -62,12 +62,14 @@ export function followPromotions(trusted: Founding, genesis: FileText): Followed
   const first = all.findIndex(({ oldCluster }) => oldCluster === trusted.clusterId);
   if (first < 0) return { valid: false, detail: `no one signed: it has no promotion from cluster ${trusted.clusterId}` };
   const promotions = all.slice(first);
-  let [clusterId, founder] = [trusted.clusterId, ''];
+  let clusterId = trusted.clusterId;
+  let founder = '';
   for (const promotion of promotions) {
     // A new cluster keeps the recovery keys.
     const detail = flawOfPromotion(promotion, clusterId, trusted.recovery);
     if (detail !== undefined) return { valid: false, detail };
-    [clusterId, founder] = [promotion.newCluster, promotion.nodeId];
+    clusterId = promotion.newCluster;
+    founder = promotion.nodeId;
   }
   const founding = { ...trusted, clusterId, configuration: genesisConfiguration(clusterId, [founder]) };
   if (says(genesis, founding)) return { valid: true, founding, promotions };

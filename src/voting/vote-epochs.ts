@@ -199,7 +199,8 @@ function renewUntilNow(
   let vote = first;
   let next: Proposal | undefined = first.proposal;
   for (let epoch = first.proposal.epoch + 1; epoch <= configuration.epoch; epoch++) {
-    const [before, after] = [configurationOf(epoch - 1), configurationOf(epoch)];
+    const before = configurationOf(epoch - 1);
+    const after = configurationOf(epoch);
     next = before && after && renewed(next, before, after);
     if (next !== undefined && epoch > first.proposal.epoch + maxMissedEpochs && epoch < configuration.epoch) continue;
     const renewal = { id: vote.id, epoch: vote.proposal.epoch, next: next && proposalId(hashes, next) };
@@ -219,7 +220,8 @@ function renewUntilNow(
  * the vote was about the members themselves.
  */
 export function renewed(proposal: Proposal, before: EpochConfiguration, after: EpochConfiguration): Proposal | undefined {
-  const [was, n] = [before.members.length, after.members.length];
+  const was = before.members.length;
+  const n = after.members.length;
   const nodeId = before.members[proposal.proposer]?.nodeId;
   const proposer = after.members.findIndex((member) => member.nodeId === nodeId);
   if (isSuccession(proposal.kind) || proposer < 0 || faultTolerance(n) === 0) return undefined;

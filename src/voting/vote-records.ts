@@ -301,7 +301,9 @@ function readVotes(hashes: Hashes, records: readonly VoteRecord[]): StoredVotes 
   }
   const of = (kind: Kind, proposal = ''): [name: string, value: Uint8Array][] => [...(groups.get(key(kind).toHex() + proposal) ?? [])];
   const [boot] = of('boot');
-  const [memories, ballots, expiries] = [new Map(of('memory')), new Map(of('ballot')), new Map(of('expiry'))];
+  const memories = new Map(of('memory'));
+  const ballots = new Map(of('ballot'));
+  const expiries = new Map(of('expiry'));
   const logged = new Map(of('logged'));
   const deadlines = new Map(of('deadline').map(([name, value]) => [name, found(decodeStrictly(value, readTime))]));
   return {

@@ -395,7 +395,8 @@ export class Voting {
    * before its epoch ended: then no vote continues it.
    */
   seek(id: string): void {
-    const [first, named] = [parseVoteName(id)?.proposal, this.#named(id)?.proposal];
+    const first = parseVoteName(id)?.proposal;
+    const named = this.#named(id)?.proposal;
     if (first === undefined || named === undefined || this.#certificates.has(named) || this.#open.has(named)) return;
     for (const proposal of this.#renewals.chain(first)) {
       this.#certificates.seek(proposal);

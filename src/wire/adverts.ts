@@ -71,7 +71,9 @@ export function readAdvert(r: FieldReader, { members }: Places): Advert | undefi
   const term = r.int();
   const leader = r.optional(() => members[r.int(0, members.length - 1)]);
   const commitIndex = r.int();
-  const [electable, healing, score] = [r.boolean(), r.boolean(), r.int(0, 8)];
+  const electable = r.boolean();
+  const healing = r.boolean();
+  const score = r.int(0, 8);
   const signature = copyBytes(r.bytes(advertSignatureBytes));
   return node && { node, boot, seq, heard, term, leader, commitIndex, electable, healing, score, signature };
 }

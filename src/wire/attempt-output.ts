@@ -53,7 +53,8 @@ export class AttemptOutput {
   /** The first bytes that it has from an offset on, up to the next gap. If it has none, an empty piece at its end. */
   pieceFrom(from: number, maxBytes = maxOutputBytes): OutputPiece {
     const parts: Uint8Array[] = [];
-    let [offset, length] = [this.#end, 0];
+    let offset = this.#end;
+    let length = 0;
     for (const piece of this.#pieces.slice(this.#placeOf(from))) {
       const rest = restOf(piece, from);
       if (length === 0) offset = rest.offset;

@@ -258,6 +258,7 @@ function readValue(reader: FieldReader): ResultValue | undefined {
 }
 
 function readSpan(reader: FieldReader): ResultSpan | undefined {
-  const [count, result] = [reader.int(1, batchBounds.commands), readResult(reader.any())];
+  const count = reader.int(1, batchBounds.commands);
+  const result = readResult(reader.any());
   return result && { count, result };
 }

@@ -40,7 +40,10 @@ function encodeHeader(clusterTag: number, { origin, epoch, low, high, stamp, cou
 export function decodeBatch(clusterTag: number, bytes: Uint8Array, signature: Uint8Array): SealedBatch | undefined {
   if (bytes.length < fixedBytes || bytes.length > gossipLimits.batchBytes) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const [epoch, low, high, stamp] = [u64(view, 4), u64(view, 12), u64(view, 20), u64(view, 28)];
+  const epoch = u64(view, 4);
+  const low = u64(view, 12);
+  const high = u64(view, 20);
+  const stamp = u64(view, 28);
   if (view.getUint32(0, true) !== clusterTag || ![epoch, low, high, stamp].every(Number.isSafeInteger)) return undefined;
   const origin = nameOf(bytes.subarray(fixedBytes, headerLength(bytes)));
   if (origin === undefined) return undefined;

@@ -117,7 +117,8 @@ function readMessage(
       const ranges = r.list(maxDots, (range) => readRange(range, node));
       let dots: number = gossipLimits.deltaDots;
       const entries = r.list(gossipLimits.bucketEntries, (e): readonly [string, GossipEntry] => {
-        const [key, entry] = [readKey(e), readEntry(e, dot, dots)];
+        const key = readKey(e);
+        const entry = readEntry(e, dot, dots);
         dots -= entry.vector.length;
         return [key, entry];
       });
@@ -133,7 +134,9 @@ const readPlaces = (r: FieldReader, node: (reader: FieldReader) => NodeId): Dot[
   r.list(maxDots, (place) => ({ node: node(place), counter: place.int(0, maxCounter) }));
 
 function readRange(r: FieldReader, node: (reader: FieldReader) => NodeId): Range {
-  const [of, after, upTo] = [node(r), r.int(0, maxCounter), r.int(1, maxCounter)];
+  const of = node(r);
+  const after = r.int(0, maxCounter);
+  const upTo = r.int(1, maxCounter);
   if (after > upTo || bootOf(after) !== bootOf(upTo)) r.reject();
   return { node: of, after, upTo };
 }

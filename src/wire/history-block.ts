@@ -135,7 +135,11 @@ export function encodeBlock({ from, to, firstTs, lastTs, records }: Block): Uint
 /** @throws RangeError if it is malformed. */
 export function decodeBlock(bytes: Uint8Array): Block {
   const r = new ByteFieldReader(bytes);
-  const [from, to, firstTs, lastTs, end] = [r.int(), r.int(), r.int(), r.int(), 36 + r.u32()];
+  const from = r.int();
+  const to = r.int();
+  const firstTs = r.int();
+  const lastTs = r.int();
+  const end = 36 + r.u32();
   const records = unpackHistory({ summaries: bytes.subarray(36, end), large: bytes.subarray(end) });
   const isInOrder = records.every(({ position }, at) => position > (records[at - 1]?.position ?? from - 1) && position < to);
   if (!isInOrder || !(from < to)) throw new RangeError('the records of a block are out of order');

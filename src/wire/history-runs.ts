@@ -79,19 +79,25 @@ export function unpackFields(bytes: Uint8Array): RecordFields {
 
 /** The ends of a run, or `only` that of one id. Without the large part they are summaries. @throws RangeError */
 export function unpackEnds(ids: readonly TaskId[], run: PackedRun<Uint8Array | undefined>, only: string | undefined): HistoryRecord[] {
-  const [fields, large] = [unpackFields(run.summary), run.large && unpackFields(run.large)];
-  const [position, ts, firstFence] = [fields.number(), fields.number(), fields.number()];
+  const fields = unpackFields(run.summary);
+  const large = run.large && unpackFields(run.large);
+  const position = fields.number();
+  const ts = fields.number();
+  const firstFence = fields.number();
   const first = readTask(new RecordFields(fields.list().slice(1)));
-  const [error = first.error, stack] = [large?.maybe(asText), large?.maybe(asText)];
+  const error = large?.maybe(asText) ?? first.error;
+  const stack = large?.maybe(asText);
   const logbook = large?.maybe(() => readLogbook(large.list().filter((entry) => Array.isArray(entry))));
   const { shared, createdIndex, queue } = error === first.error ? first : first.with({ error });
   const records: HistoryRecord[] = [];
   let unread: SnapshotRecord | undefined;
   let extras: TaskExtras | undefined;
   for (const [at, id] of ids.entries()) {
-    const [place, fence] = [fields.number(), firstFence + fields.number()];
+    const place = fields.number();
+    const fence = firstFence + fields.number();
     unread = fields.maybe(() => fields.list()) ?? unread;
-    const [payload, result] = [large?.text() ?? '', large?.maybe(asText)];
+    const payload = large?.text() ?? '';
+    const result = large?.maybe(asText);
     if (only !== undefined && id !== only) continue;
     if (unread !== undefined) extras = withStack(readExtras(new RecordFields(unread)).extras, stack);
     unread = undefined;
@@ -125,7 +131,8 @@ function contentIn(kind: SingleKind, fields: RecordFields, large: Uint8Array | u
   switch (kind) {
     case 'attempt': {
       const holder = { attempt: fields.number(), fence: fields.number(), agent: asAgent(fields), startedTs: fields.number() };
-      const [reason, usage] = [fields.text(), fields.maybe(asAmounts)];
+      const reason = fields.text();
+      const usage = fields.maybe(asAmounts);
       const texts = large === undefined ? fields : unpackFields(large);
       return { kind, ...holder, reason, error: texts.maybe(asText), stack: texts.maybe(asText), usage };
     }
@@ -138,8 +145,11 @@ function contentIn(kind: SingleKind, fields: RecordFields, large: Uint8Array | u
       return fields.isAtEnd ? retry : { ...retry, settled: { copy: fields.maybe(asText) } };
     }
     case 'review': {
-      const [commit, verdict] = [fields.text(), fields.word(judgements)];
-      const [who, token, revision] = [fields.maybe(asText), fields.maybe(asText), fields.maybe(asText)];
+      const commit = fields.text();
+      const verdict = fields.word(judgements);
+      const who = fields.maybe(asText);
+      const token = fields.maybe(asText);
+      const revision = fields.maybe(asText);
       return { kind, commit, verdict, who, token, revision, reason: large && unpackFields(large).maybe(asText) };
     }
     case 'landing':

@@ -52,7 +52,8 @@ export function encodeOutput(clusterTag: number, frame: OutputFrame): Uint8Array
 export function decodeOutput(clusterTag: number, bytes: Uint8Array): OutputFrame | undefined {
   const r = new FieldReader(unpackFrame(bytes.subarray(1)));
   if (r.int() !== clusterTag) return undefined;
-  const [kind, id] = [r.oneOf(['ask', 'piece']) ?? 'ask', r.int()];
+  const kind = r.oneOf(['ask', 'piece']) ?? 'ask';
+  const id = r.int();
   const frame: OutputFrame =
     kind === 'ask' ? { kind, id, fence: r.int(), from: r.int() } : { kind, id, offset: r.int(), bytes: copyBytes(r.bytes(maxOutputBytes)) };
   return r.ok ? frame : undefined;

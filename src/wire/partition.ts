@@ -118,7 +118,8 @@ function readFrame(kind: PartitionFrame['kind'] | undefined, r: FieldReader, pla
       return message && { kind, message };
     }
     case 'relay': {
-      const [from, to] = [r.name(nodeId), r.name(nodeId)];
+      const from = r.name(nodeId);
+      const to = r.name(nodeId);
       const rest = {
         boot: r.int(),
         seq: r.int(),
@@ -144,7 +145,10 @@ function readProbe(r: FieldReader): DetectorMessage | undefined {
   const target = type === 'ProbeRequest' ? r.name(nodeId) : undefined;
   const updates = r
     .list(maxUpdates, (item): MemberUpdate | undefined => {
-      const [node, status, incarnation, by] = [item.name(nodeId), item.oneOf(statuses), item.int(0, maxIncarnation), item.name(nodeId)];
+      const node = item.name(nodeId);
+      const status = item.oneOf(statuses);
+      const incarnation = item.int(0, maxIncarnation);
+      const by = item.name(nodeId);
       return node && status && by && { node, status, incarnation, by };
     })
     .filter((update) => update !== undefined);
@@ -218,14 +222,16 @@ const readSummary = (r: FieldReader): Summary => ({
   snapshotIndex: r.int(),
   gossip: r
     .list(maxDots, (item) => {
-      const [node, counter] = [item.name(nodeId), item.int()];
+      const node = item.name(nodeId);
+      const counter = item.int();
       return node && { node, counter };
     })
     .filter((dot) => dot !== undefined),
   openVotes: r.int(),
   leases: r
     .list(maxLeases, (item) => {
-      const [task, fence] = [item.name(taskId), item.int()];
+      const task = item.name(taskId);
+      const fence = item.int();
       return task && { task, fence };
     })
     .filter((lease) => lease !== undefined),
@@ -308,8 +314,11 @@ function readReport(r: FieldReader): HealReport {
   const [start, detectedMs, healedMs, durationMs] = nested(r, (times) => [times.int(), times.int(), times.int(), times.int()] as const);
   const kind = r.oneOf(splitClasses) ?? 'none';
   const sides = r.list(1024, (side) => nodesOf(side));
-  const [leaderBefore, leaderAfter] = [r.optional(() => r.name(nodeId)), r.optional(() => r.name(nodeId))];
-  const [termBefore, termAfter, reElected] = [r.int(), r.int(), r.boolean()];
+  const leaderBefore = r.optional(() => r.name(nodeId));
+  const leaderAfter = r.optional(() => r.name(nodeId));
+  const termBefore = r.int();
+  const termAfter = r.int();
+  const reElected = r.boolean();
   const notes = r.texts(100, 256);
   const part = nested(r, readPart);
   return {

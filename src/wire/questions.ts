@@ -311,7 +311,8 @@ const orderFields = ({ seat, drainMs }: Reply & { readonly kind: 'beat' }): read
   (seat ?? drainMs) === undefined ? [] : [seat === undefined ? 0 : seat.fence, seat?.holder ?? null, drainMs ?? null];
 
 function readOrders(r: FieldReader): Pick<Reply & { readonly kind: 'beat' }, 'seat' | 'drainMs'> {
-  const [fence, holder] = [r.int(), r.optional(() => agentNameIn(r))];
+  const fence = r.int();
+  const holder = r.optional(() => agentNameIn(r));
   return { seat: fence === 0 ? undefined : { holder, fence }, drainMs: r.optional(() => r.int()) };
 }
 

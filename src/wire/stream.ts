@@ -52,11 +52,13 @@ export function encodeStreamRequest(request: StreamRequest): Uint8Array {
   return bytes;
 }
 
+/** The size at which a message of replies is closed. A single large item may exceed it by a MiB or more. */
+const fullReplyBytes = 1024 * 1024;
 /**
- * Sizes at which a message of replies and one of requests is closed. A single large item may exceed it by a MiB or
- * more. A node answers a message when it has all of it, so on a slow link small ones show sooner that it is alive.
+ * The same for requests. A node answers a message when it has all of it, so on a slow link small messages show sooner
+ * that the node is alive.
  */
-const [fullReplyBytes, fullRequestBytes] = [1024 * 1024, 64 * 1024];
+const fullRequestBytes = 64 * 1024;
 /** A node closes the connection if one message has four times as many items. */
 const maxItems = 16_384;
 

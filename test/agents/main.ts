@@ -21,7 +21,8 @@ if (process.platform !== 'linux') throw new Error('test:agents needs the namespa
 
 const scratch = mkdtempSync(join(tmpdir(), 'quorate-agents-'));
 try {
-  const [prefix, bin] = [resolve(process.env['TOOLS'] ?? scratch), join(scratch, 'bin')];
+  const prefix = resolve(process.env['TOOLS'] ?? scratch);
+  const bin = join(scratch, 'bin');
   if (!existsSync(join(prefix, 'node_modules')))
     execFileSync('npm', ['install', '--ignore-scripts', '--no-audit', '--prefix', prefix, ...packages], { stdio: 'inherit' });
   mkdirSync(bin);

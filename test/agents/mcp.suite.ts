@@ -98,7 +98,8 @@ for (const tool of ['claude', 'codex'] as const)
     });
 
     it('is woken by the plugin while its session is open', async () => {
-      [home.env['QUORATE_ENDPOINTS'], calls] = [node.base, [joining]];
+      home.env['QUORATE_ENDPOINTS'] = node.base;
+      calls = [joining];
       const running = start(tool, ...headless[tool], ...plugin, '--input-format', 'stream-json');
       running.child.stdin?.write(`${JSON.stringify({ type: 'user', message: { role: 'user', content: 'Work.' } })}\n`);
       await until('the join', () => model.heard.at(-1)?.results[0]);

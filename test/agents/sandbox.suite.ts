@@ -47,7 +47,8 @@ describe('--sandbox-tool, with real bubblewrap as an ordinary user', () => {
       const moves: Step[] = [];
       model = await startModel(() => moves.shift() ?? done);
       home = homeFor(tool, model.url);
-      const [own, real] = [ownFolders[tool], join(home.root, 'home')];
+      const own = ownFolders[tool];
+      const real = join(home.root, 'home');
       moves.push(shell('sh probe.sh'), done, shell('touch mended'));
       writeFileSync(join(home.cwd, 'probe.sh'), probe(real, own));
       await furnish(home, tool);

@@ -122,8 +122,10 @@ describe('api: A2A, with the official client', () => {
   });
 
   it('each method needs the scope of its route, and a token of a swarm stays within it', async () => {
-    const [reader, red] = [await tokenWith({ scopes: ['read'] }), await tokenWith({ scopes: ['submit'], swarm: 'red' })];
-    const [ours, theirs] = [await send('same', {}, red), await send('same', {})];
+    const reader = await tokenWith({ scopes: ['read'] });
+    const red = await tokenWith({ scopes: ['submit'], swarm: 'red' });
+    const ours = await send('same', {}, red);
+    const theirs = await send('same', {});
 
     expect(await client.tasks.get(ours.id)).to.include({ type: 'a2a', swarm: 'red' });
     expect(await get(theirs.id, reader)).to.include({ id: theirs.id });
@@ -145,7 +147,8 @@ describe('api: A2A, with the official client', () => {
     const open = await local.serve({});
     const other = await new ClientFactory().createFromUrl(`http://127.0.0.1:${open.port}`);
 
-    const [card, task] = [await other.getAgentCard(), await other.sendMessage(SendMessageRequest.fromJSON({ message: messageOf('open') }))];
+    const card = await other.getAgentCard();
+    const task = await other.sendMessage(SendMessageRequest.fromJSON({ message: messageOf('open') }));
     await open.stop();
 
     expect(card.securitySchemes ?? {}).to.deep.equal({});

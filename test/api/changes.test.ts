@@ -8,7 +8,8 @@ import { runWith } from '../support/processes/run.ts';
 import { json, post, posting, until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
-const [base, commit] = ['b'.repeat(40), 'c'.repeat(40)];
+const base = 'b'.repeat(40);
+const commit = 'c'.repeat(40);
 const facts = { repository: 'shop', worktree: 'w-1', base, commit, files: 1, added: 2, removed: 0 };
 const patch = Buffer.from('+caf\u00e9\r\n+\u001b[2J\n', 'latin1');
 

@@ -157,7 +157,8 @@ describe('api: claims over HTTP', () => {
     const fence = () => tasksOf('late')[0]?.fence;
 
     const first = await claim();
-    const [firstFence, repeated] = [fence(), await claim()];
+    const firstFence = fence();
+    const repeated = await claim();
     await call('POST', '/v1/tasks/late/release', { fence: firstFence });
     const later = await claim();
 
@@ -221,7 +222,8 @@ describe('api: claims over HTTP', () => {
       return socket.pause();
     };
 
-    const [first, second] = [await claim(), await claim()];
+    const first = await claim();
+    const second = await claim();
     first.destroy();
     await new Promise((resolve) => first.once('close', resolve));
     await call('GET', '/v1/status', undefined);
@@ -382,7 +384,9 @@ describe('api: claims whose answers are not read', function () {
     // 16 MB, of 5 million characters: more than the system takes for a client that doesn't read.
     const payload = `"${'\u6587'.repeat(5 * 2 ** 20)}"`;
     let fence = 0;
-    const [begun, returned, unsent]: [Set<number>, number[], number[]] = [new Set(), [], []];
+    const begun: Set<number> = new Set();
+    const returned: number[] = [];
+    const unsent: number[] = [];
     const changed: Partial<NodeService> = {
       claim: async () => [
         { taskId: taskId('t'), type: 't', payload, attempt: 1, fence: ++fence, leaseMs: 1, deadlineMs: undefined, mustBegin: false },

@@ -10,7 +10,8 @@ describe('api: spans on their way to a collector', () => {
   let receiver: WebReceiver;
   let courier: Courier<SpanSource>;
   let leader: 'self' | 'other' | 'none';
-  let [nowMs, made] = [0, 0];
+  let nowMs = 0;
+  let made = 0;
 
   const add = (name: string, size = 1): void => {
     const span = { traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), parentSpanId: undefined, name, startTs: 1, endTs: 2, attributes: [] };
@@ -26,7 +27,9 @@ describe('api: spans on their way to a collector', () => {
   };
 
   beforeEach(async () => {
-    [receiver, leader, made] = [new WebReceiver(), 'self', 0];
+    receiver = new WebReceiver();
+    leader = 'self';
+    made = 0;
     const collector = collectorOf({
       protocol: 'http/json',
       url: `${await receiver.start()}/v1/traces`,

@@ -53,7 +53,8 @@ describe('dashboard: conflicts between patches, compared with git', () => {
     ['a change that builds on the other', sed('5s/$/x/'), `git merge -q ours; ${sed('5s/$/y/')}`, []],
   ] as const)
     it(`judges ${name}`, () => {
-      const [a, b] = [footprint('ours', ours), footprint('theirs', theirs)];
+      const a = footprint('ours', ours);
+      const b = footprint('theirs', theirs);
 
       expect([a.size, b.size, sh('git merge --no-edit ours').status]).to.deep.equal([1, 1, paths.length]);
       expect([conflicts.conflictingPaths(a, b), conflicts.conflictingPaths(b, a)]).to.deep.equal([paths, paths]);

@@ -92,7 +92,8 @@ describe('api: readers of events', () => {
       return () => {};
     };
     const node = { onRemoved() {}, subscribe, eventsAfter: () => [] } as unknown as NodeService;
-    const [overHttp, overStream]: [string[], string[]] = [[], []];
+    const overHttp: string[] = [];
+    const overStream: string[] = [];
     const connection = new AbortController();
     const raw = Object.assign(new IdleReader(), { write: (text: string | Buffer) => overHttp.push(text.toString()) });
     const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
@@ -221,7 +222,8 @@ describe('api: readers of events', () => {
   it('hold no more than their own bytes while they are behind', () => {
     const log = new EventLog(0);
     const node = { onRemoved() {}, subscribe: log.subscribe.bind(log), status: () => ({ appliedIndex: 1 }) };
-    const [connection, written]: [AbortController, unknown[]] = [new AbortController(), []];
+    const connection: AbortController = new AbortController();
+    const written: unknown[] = [];
     const raw = Object.assign(new IdleReader(), { writableLength: 1, write: (bytes: unknown) => written.push(bytes) });
     const reply = () => ({ raw, hijack() {}, getHeaders: () => ({}) });
     const context = { header: () => undefined, by: 'reader', check() {}, refusal() {}, signal: connection.signal, reply } as never;

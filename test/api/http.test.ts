@@ -424,7 +424,8 @@ describe('api: HTTP, as the contract says', function () {
   });
 
   it('sends a message to the agents of a swarm with their next heartbeat', async () => {
-    const [first, other] = [await register('s1', { swarms: ['red team'] }), await register('s2', { swarms: ['blue'] })];
+    const first = await register('s1', { swarms: ['red team'] });
+    const other = await register('s2', { swarms: ['blue'] });
 
     expect((await call('POST', '/v1/swarms/red%20team/broadcast', { message: { pause: true } })).body).to.deep.equal({
       delivered: 1,
@@ -491,7 +492,8 @@ describe('api: HTTP, as the contract says', function () {
   it('registers an agent once under an idempotency key, so that a late repeat takes no tasks from it', async () => {
     const ask = () => call('PUT', '/v1/agents/once', { capabilities: ['text'] }, { 'idempotency-key': 'registration-1' });
 
-    const [first, late] = [await ask(), await ask()];
+    const first = await ask();
+    const late = await ask();
 
     expect(late.body).to.deep.equal(first.body);
     expect((await call('GET', '/v1/agents/once')).body).to.include({ generation: first.body['generation'] });

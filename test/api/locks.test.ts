@@ -49,7 +49,8 @@ describe('api: locks', () => {
   });
 
   it('are taken, awaited, renewed and released over HTTP, and show no ticket', async () => {
-    const [first, second] = [newTicket('app/db'), newTicket('app/db')];
+    const first = newTicket('app/db');
+    const second = newTicket('app/db');
     const held = await ask(`PUT ${first}`);
     expect(held).to.include({ status: 200, state: 'holding', expiresInMs: 30_000 });
     expect(await ask(`PUT ${first}`)).to.deep.equal(held);
@@ -112,7 +113,8 @@ describe('api: locks', () => {
     await client.lock('api', { value: 'http://a\u001b', owner: 'a' }, async ({ fence }) => {
       await ask(`PUT ${newTicket('api')}`, { owner: 'b' });
       expect((await watch.next()).value).to.nested.include({ 'holders[0].value': 'http://a\u001b' });
-      const [shown, explained] = [await cli('lock', 'api'), await cli('explain', 'lock', 'api')];
+      const shown = await cli('lock', 'api');
+      const explained = await cli('explain', 'lock', 'api');
       expect(shown.out).to.match(new RegExp(String.raw`holding +${fence} +a .* http://a\\u001b\nwaiting +- +b `));
       expect(explained.out).to.match(/lock api is held, with 1 waiter\n +a has held it.*\\u001b\n.*\n +b has waited .* at place 1/);
     });

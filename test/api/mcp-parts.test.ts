@@ -69,7 +69,8 @@ describe('api: an MCP result that is too long for its client', () => {
   });
 
   it('begins with its messages, and leaves those unread that have no room', async () => {
-    const [cy, di] = [await joinAs(client, 'cy'), await joinAs(client, 'di')];
+    const cy = await joinAs(client, 'cy');
+    const di = await joinAs(client, 'di');
     for (const letter of 'ab') await cy('say', { to: 'di', text: letter.repeat(8000) });
 
     const { content } = await client.callTool({ name: 'notes', arguments: { key: 'none', me: di.me } });

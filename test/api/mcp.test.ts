@@ -18,7 +18,8 @@ let local: LocalNode;
 let client: Client;
 let anyone: Use;
 
-const [mcp, modern] = ['io.modelcontextprotocol/', '2026-07-28'];
+const mcp = 'io.modelcontextprotocol/';
+const modern = '2026-07-28';
 
 /** Each test has a capability of its own, so that no agent gets the work of another test. */
 const submit = (capability: string, ...items: Record<string, unknown>[]) =>
@@ -100,7 +101,8 @@ describe('api: MCP', () => {
     });
 
     it('goes to one agent with the results that it waited for, and a repeat of take_work or finish changes nothing', async () => {
-      const [ada, bob] = [await able('ada', 'a'), await able('bob', 'a')];
+      const ada = await able('ada', 'a');
+      const bob = await able('bob', 'a');
       await submit('a', { id: 'a1', title: 'First', payload: { n: 1 } }, { id: 'a2', after: ['a1'] });
 
       const { work } = await ada('take_work');
@@ -117,7 +119,8 @@ describe('api: MCP', () => {
     });
 
     it('has a lease of 15 minutes, shows its progress to colleagues, and tells of its budget and its cancellation', async () => {
-      const [cy, other] = [await able('cy', 'b', { note: 'careful' }), await able('cy-2', 'other')];
+      const cy = await able('cy', 'b', { note: 'careful' });
+      const other = await able('cy-2', 'other');
       await json(`${local.base}/v1/queues/paid`, { method: 'PUT', body: JSON.stringify({ budget: { usd: { limit: 10 } } }) });
       await post(`${local.base}/v1/tasks`, { id: 'b1', type: 'job', title: 'B', requires: ['b'], queue: 'paid' });
 
@@ -136,7 +139,8 @@ describe('api: MCP', () => {
     });
 
     it('goes from a silent agent to one that asks, and the silent one cannot overwrite it', async () => {
-      const [silent, next] = [await able('silent', 'c'), await able('next', 'c')];
+      const silent = await able('silent', 'c');
+      const next = await able('next', 'c');
       await post(`${local.base}/v1/tasks`, {
         id: 'c1',
         type: 'job',
@@ -151,7 +155,8 @@ describe('api: MCP', () => {
     });
 
     it('is handed over to a named agent with the reason, and a failure counts once', async () => {
-      const [giver, heir] = [await able('giver', 'd'), await able('heir', 'd')];
+      const giver = await able('giver', 'd');
+      const heir = await able('heir', 'd');
       const backoff = { baseMs: 60_000, factor: 1, maxMs: 60_000 };
       await post(`${local.base}/v1/tasks`, { id: 'd1', type: 'job', requires: ['d'], backoff });
       await giver('take_work');
@@ -170,7 +175,8 @@ describe('api: MCP', () => {
     for (const how of ['falls silent', 'hands it over to anyone'])
       it(`is open to all again when the agent to which it was handed ${how}`, async () => {
         const work = how.replaceAll(' ', '-');
-        const [giver, heir] = [await able(`${work}-1`, work), await able(`${work}-2`, work)];
+        const giver = await able(`${work}-1`, work);
+        const heir = await able(`${work}-2`, work);
         await post(`${local.base}/v1/tasks`, { id: work, type: 'job', requires: [work], leaseMs: 500 });
         await giver('take_work');
         await giver('finish', { work, outcome: 'hand_over', to: `${work}-2` });
@@ -198,7 +204,8 @@ describe('api: MCP', () => {
     });
 
     it('stays with its holder if it is handed to a name that no one has', async () => {
-      const [giver, heir] = [await able('t-giver', 't'), await able('t-heir', 't', { capabilities: ['t', 't-more'] })];
+      const giver = await able('t-giver', 't');
+      const heir = await able('t-heir', 't', { capabilities: ['t', 't-more'] });
       await submit('t', { id: 't1' });
       await giver('take_work');
       const handTo = (to: string) => giver('finish', { work: 't1', outcome: 'hand_over', to });
@@ -309,7 +316,8 @@ describe('api: MCP', () => {
     });
 
     it('puts three messages on each result, once and in order', async () => {
-      const [speaker, listener] = [await able('speaker', 'f', { swarm: 'f' }), await able('listener', 'f', { swarm: 'f' })];
+      const speaker = await able('speaker', 'f', { swarm: 'f' });
+      const listener = await able('listener', 'f', { swarm: 'f' });
       for (const text of ['1', '2', '3']) await speaker('say', { to: 'listener', text });
       expect(await speaker('say', { to: 'f', text: '4' })).to.deep.include({ willBeReadBy: ['listener'] });
       await post(`${local.base}/v1/swarms/f/broadcast`, { message: '5' });
@@ -332,7 +340,8 @@ describe('api: MCP', () => {
     });
 
     it('names the holder of files, and wakes the agent that waits for them', async () => {
-      const [owner, late] = [await able('owner', 'g'), await able('late', 'g')];
+      const owner = await able('owner', 'g');
+      const late = await able('late', 'g');
       await owner('reserve', { paths: ['src/**'], why: 'renaming' });
 
       const refused = await late('reserve', { paths: ['src/a.ts', 'docs/a.md'] });
@@ -360,7 +369,8 @@ describe('api: MCP', () => {
     });
 
     it('tells of a release between a refusal and the wait, and not of what the agent has reserved itself', async () => {
-      const [owner, late] = [await able('u-owner', 'u'), await able('u-late', 'u')];
+      const owner = await able('u-owner', 'u');
+      const late = await able('u-late', 'u');
       await owner('reserve', { paths: ['u/a'] });
       const { cursor } = await late('reserve', { paths: ['u/a', 'u/b'] });
       await owner('reserve', { paths: ['u/a'], release: true });
@@ -381,7 +391,8 @@ describe('api: MCP', () => {
     });
 
     it('ends for a message, and misses no note after its cursor', async () => {
-      const [waiter, other] = [await able('waiter', 'i'), await able('waker', 'i')];
+      const waiter = await able('waiter', 'i');
+      const other = await able('waker', 'i');
       const { cursor } = await waiter('wait', { for: ['note'], seconds: 0 });
       await anyone('write_note', { key: 'between', text: '' });
 
@@ -398,7 +409,8 @@ describe('api: MCP', () => {
     });
 
     it('ends for the work of a silent colleague', async () => {
-      const [tasks, waiter] = [await tasksAt(local.base), await able('relief', 'p')];
+      const tasks = await tasksAt(local.base);
+      const waiter = await able('relief', 'p');
       // Before there is work: once the lease has run out, the call would not wait.
       const id = await taskOf(tasks, 'wait', { me: waiter.me });
       await post(`${local.base}/v1/tasks`, { id: 'p1', type: 'job', requires: ['p'], leaseMs: 500 });
@@ -454,7 +466,9 @@ describe('api: MCP', () => {
 
     for (const tool of ['wait', 'take_work'])
       it(`ends a ${tool} that a client of 2025 has cancelled, so that it swallows no message and no work`, async () => {
-        const [name, old, abort] = [`quit-${tool}`, new OldClient({ name: 'old', version: '1' }), new AbortController()];
+        const name = `quit-${tool}`;
+        const old = new OldClient({ name: 'old', version: '1' });
+        const abort = new AbortController();
         const transport: Omit<OldHttp, 'sessionId'> = new OldHttp(new URL('/mcp', local.base));
         await old.connect(transport);
         const agent = await joinAs(old, name, { capabilities: [name] });
@@ -479,7 +493,8 @@ describe('api: MCP', () => {
       });
 
     it('goes on as an MCP task, whose polls take one piece of work and never a second', async () => {
-      const [tasks, agent] = [await tasksAt(local.base), await able('poller', 'j')];
+      const tasks = await tasksAt(local.base);
+      const agent = await able('poller', 'j');
       const id = await taskOf(tasks, 'take_work', { me: agent.me });
       expect(id).to.match(/^w1\.take_work\./);
       expect(await poll(tasks, id)).to.equal(undefined);
@@ -493,7 +508,8 @@ describe('api: MCP', () => {
     });
 
     it('completes a wait for a message, also for a later poll', async () => {
-      const [tasks, agent] = [await tasksAt(local.base), await able('mailed', 'o')];
+      const tasks = await tasksAt(local.base);
+      const agent = await able('mailed', 'o');
       const id = await taskOf(tasks, 'wait', { me: agent.me });
       expect(await poll(tasks, id)).to.equal(undefined);
 
@@ -504,7 +520,8 @@ describe('api: MCP', () => {
     });
 
     it("completes a question with the person's answer, and can be cancelled", async () => {
-      const [tasks, person] = [await tasksAt(local.base), await able('person-1', 'person')];
+      const tasks = await tasksAt(local.base);
+      const person = await able('person-1', 'person');
       const id = await taskOf(tasks, 'ask_vote', { subject: 'Ship it?', by: 'person' });
 
       const { work } = await person('take_work', { types: ['question'] });
@@ -656,7 +673,8 @@ describe('api: MCP', () => {
 
     it('releases a pattern that is shared with a colleague, for a token that may not list reservations', async () => {
       const worker = await withToken({ scopes: ['work'] });
-      const [first, second] = [await joinAs(worker, 'sharer-1'), await joinAs(worker, 'sharer-2')];
+      const first = await joinAs(worker, 'sharer-1');
+      const second = await joinAs(worker, 'sharer-2');
       for (const agent of [first, second]) await agent('reserve', { paths: ['shared/a.ts'], shared: true });
 
       await first('reserve', { paths: ['shared/a.ts'], release: true });

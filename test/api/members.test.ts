@@ -176,7 +176,8 @@ describe('api: members', function () {
 
   it('takes a token for one node once, again from that node, and no other token', async () => {
     const where = { name: 'node-5', http: 'http://127.0.0.1:18003', peer: '127.0.0.1:18004', labels: {}, role: 'voter' };
-    const [identity, stranger] = [await newIdentity(), await newIdentity()];
+    const identity = await newIdentity();
+    const stranger = await newIdentity();
     const token = await newToken();
     const first = joinRequest(token, identity, where);
     // Without the empty labels, which the previous release doesn't know.
@@ -278,7 +279,8 @@ describe('api: a member that repeats its join', () => {
           },
         }),
     );
-    const [{ service }, identity] = [local.node, await newIdentity()];
+    const { service } = local.node;
+    const identity = await newIdentity();
     const token = defined(readJoinToken(String((await json(`${local.base}/v1/members/tokens`, posting({})))?.['token'])), 'a token');
     const where = { name: 'node-9', http: 'http://127.0.0.1:18009', peer: '127.0.0.1:18010', role: 'learner' };
     const join = () => json(`${local.base}/v1/members/join`, posting(joinRequest(token, identity, where)));

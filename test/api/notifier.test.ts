@@ -24,7 +24,8 @@ describe('api: summaries of batches @slow', function () {
   };
 
   before(async () => {
-    [local, url] = [await localNode(), `${await hook.start()}/hush`];
+    local = await localNode();
+    url = `${await hook.start()}/hush`;
     client = createClient({ endpoints: [local.base] });
   });
 

@@ -109,7 +109,8 @@ describe('api: sessions, and reads with maxAge', () => {
   });
 
   it('the commands do the same, with exit codes', async () => {
-    const [interrupt, lines] = [new AbortController(), new Array<string>()];
+    const interrupt = new AbortController();
+    const lines = new Array<string>();
     const watching = runWith(
       { interrupt: interrupt.signal, out: (line) => void lines.push(line) },
       '--endpoints',

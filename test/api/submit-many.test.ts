@@ -49,7 +49,9 @@ describe('api: many tasks in one request', () => {
     const answers = new FirstAnswers();
     const ask = (room: number) => answers.give(['key'], () => submit(nodeWithRoomFor(room)));
 
-    const [first, again, kept] = [await ask(2), await ask(3), await ask(0)];
+    const first = await ask(2);
+    const again = await ask(3);
+    const kept = await ask(0);
 
     expect(first.body).to.include('overloaded');
     expect(again.body).to.not.include('overloaded');
@@ -69,7 +71,8 @@ describe('api: many tasks in one request', () => {
     const answers = new FirstAnswers();
     const ask = (room: number) => answers.give(['key'], () => submit(clusterWithRoomFor(room)));
 
-    const [first, again] = [await ask(2), await ask(3)];
+    const first = await ask(2);
+    const again = await ask(3);
 
     expect(first.body).to.include('overloaded');
     expect(again.body).to.not.include('overloaded');

@@ -154,10 +154,12 @@ describe('api: tokens', function () {
   });
 
   it('of a swarm get no tasks that are of no swarm', async () => {
-    const [token, earlier] = [await create({ scopes: ['work'], swarm: 'red' }), await create({ id: 'earlier', scopes: ['work'] })];
+    const token = await create({ scopes: ['work'], swarm: 'red' });
+    const earlier = await create({ id: 'earlier', scopes: ['work'] });
     const register = async (id: string, as: string): Promise<unknown> =>
       Object(await ask('PUT', `/v1/agents/${id}`, as, { capabilities: [], swarms: ['red'] })).generation;
-    const [own, left] = [await register('red', token), await register('left', earlier)];
+    const own = await register('red', token);
+    const left = await register('left', earlier);
     await ask('DELETE', '/v1/tokens/earlier', admin);
     await ask('POST', '/v1/tasks', admin, [{ type: 'pay' }, { id: 'red', type: 'pay', swarm: 'red' }]);
     const claim = (id: string, generation: unknown) =>
@@ -200,7 +202,8 @@ describe('api: tokens', function () {
   });
 
   it('own the agents that they register, and are named in the history of tasks', async () => {
-    const [token, other] = [await create({ id: 'one', scopes: ['read', 'submit', 'work'] }), await create({ scopes: ['work'] })];
+    const token = await create({ id: 'one', scopes: ['read', 'submit', 'work'] });
+    const other = await create({ scopes: ['work'] });
     const claim = async (as: string, generation: unknown) => await ask('POST', '/v1/agents/owned/claims', as, { generation });
     const register = async (as: string) => await ask('PUT', '/v1/agents/owned', as, { capabilities: [] });
 
@@ -217,7 +220,8 @@ describe('api: tokens', function () {
   });
 
   it("learn nothing of another's task from a refusal, unless they may read", async () => {
-    const [worker, reader] = [await create({ scopes: ['work'] }), await create({ scopes: ['read', 'work'] })];
+    const worker = await create({ scopes: ['work'] });
+    const reader = await create({ scopes: ['read', 'work'] });
     const { generation } = Object(await ask('PUT', '/v1/agents/curious', worker, { capabilities: [] }));
     await ask('POST', '/v1/tasks', admin, { id: 'private', type: 'x', requires: ['nobody'] });
     await ask('DELETE', '/v1/tasks/private', admin);
@@ -237,7 +241,8 @@ describe('api: tokens', function () {
   });
 
   it("can't claim tasks for another's agent at a node that has not heard of it yet", async () => {
-    const [token, other] = [await create({ scopes: ['work'] }), await create({ scopes: ['work'] })];
+    const token = await create({ scopes: ['work'] });
+    const other = await create({ scopes: ['work'] });
     early = ClusterState.restore(node.node.service.state().snapshot());
     const { generation } = z.looseObject({ generation: z.number() }).parse(await ask('PUT', '/v1/agents/new', token, { capabilities: [] }));
 
@@ -259,7 +264,8 @@ describe('api: tokens', function () {
   });
 
   it("take no task from another's agent by ending a stream that spoke for its name before", async () => {
-    const [token, other] = [await create({ scopes: ['work'], swarm: 'blue' }), await create({ scopes: ['work'], swarm: 'red' })];
+    const token = await create({ scopes: ['work'], swarm: 'blue' });
+    const other = await create({ scopes: ['work'], swarm: 'red' });
     const socket = new WebSocket(`${node.base.replace('http', 'ws')}/v1/stream`, { headers: { authorization: `Bearer ${other}` } });
     await once(socket, 'message');
     socket.send(encodeStreamMessage([[1, 'beat', 'later', 1, {}]]));
@@ -280,7 +286,8 @@ describe('api: tokens', function () {
   });
 
   it('are not refused their own agent and task at a node that still knows their earlier owner', async () => {
-    const [first, second] = [await create({ scopes: ['work'] }), await create({ scopes: ['work'] })];
+    const first = await create({ scopes: ['work'] });
+    const second = await create({ scopes: ['work'] });
     const take = async (token: string) => {
       const { generation } = Object(await ask('PUT', '/v1/agents/handed', token, { capabilities: [] }));
       const { items } = Object(await ask('POST', '/v1/agents/handed/claims', token, { generation, waitMs: 9000, types: ['handed'] }));
@@ -302,7 +309,8 @@ describe('api: tokens', function () {
   });
 
   it("can't start or renew another's task at a node that has yet to learn of the assignment", async () => {
-    const [token, other] = [await create({ scopes: ['work'], swarm: 'blue' }), await create({ scopes: ['work'], swarm: 'red' })];
+    const token = await create({ scopes: ['work'], swarm: 'blue' });
+    const other = await create({ scopes: ['work'], swarm: 'red' });
     const { generation } = Object(await ask('PUT', '/v1/agents/holder', token, { capabilities: [], swarms: ['blue'] }));
     await ask('POST', '/v1/tasks', admin, { id: 'guessed', type: 'guessed', swarm: 'blue' });
     const before = [...node.node.service.state().snapshot()];
@@ -324,7 +332,8 @@ describe('api: tokens', function () {
   });
 
   it('get no messages of another swarm by taking the name of an agent that has left', async () => {
-    const [token, other] = [await create({ scopes: ['work'], swarm: 'green' }), await create({ scopes: ['work'], swarm: 'red' })];
+    const token = await create({ scopes: ['work'], swarm: 'green' });
+    const other = await create({ scopes: ['work'], swarm: 'red' });
     await ask('PUT', '/v1/agents/heir', token, { capabilities: [], swarms: ['green'] });
     expect(await ask('POST', '/v1/swarms/green/broadcast', admin, { message: 'for green' })).to.include({ delivered: 1 });
     await ask('DELETE', '/v1/agents/heir', token, {});
@@ -465,7 +474,8 @@ describe('api: tokens', function () {
     let nowMs = 0;
     const clock = { monotonicMs: () => nowMs, unixMs: () => 0 };
     const access = new Access(node.node.service, { asksTokens: true, operatorToken: undefined }, clock);
-    const [busy, other] = [await create({ scopes: ['read'] }), await create({ scopes: ['read'] })];
+    const busy = await create({ scopes: ['read'] });
+    const other = await create({ scopes: ['read'] });
     const answerTo = (token: string): Promise<string> =>
       access.admit('read', token).then(
         () => 'ok',

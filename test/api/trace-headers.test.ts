@@ -96,7 +96,8 @@ describe('api: the headers tracestate and X-Correlation-ID', () => {
     const send = (n: number) =>
       post({ type: 't' }, { 'idempotency-key': 'k', traceparent, tracestate: `a=${n}`, 'x-correlation-id': `try-${n}` });
 
-    const [first, second] = [await send(1), await send(2)];
+    const first = await send(1);
+    const second = await send(2);
 
     expect(second.body.id).to.equal(first.body.id);
     expect(await taskOf(first.body.id)).to.include({ correlation: 'try-1' });
@@ -154,7 +155,8 @@ describe('api: the headers tracestate and X-Correlation-ID', () => {
     await worker.drain();
     client.close();
 
-    const [same, other] = [await taskOf('same'), await taskOf('other')];
+    const same = await taskOf('same');
+    const other = await taskOf('other');
     expect(result).to.deep.equal({ correlation: 'c-1', tracestate: 'a=1' });
     expect([same.correlation, same.tracestate, other.tracestate]).to.deep.equal(['c-1', 'a=1', undefined]);
   });

@@ -119,7 +119,8 @@ describe('api: queues, gates and groups', () => {
   it('refuses rules that take long to compile before they reach the log', async () => {
     const put = async (...texts: readonly string[]) =>
       (await call('PUT', '/v1/routes', { rules: texts.map((re, i) => ({ id: `r${i}`, when: { type: { re } }, to: 'none' })) })).body;
-    const [empty, letters] = ['()'.repeat(100), `[${'\\PL'.repeat(80)}]`];
+    const empty = '()'.repeat(100);
+    const letters = `[${'\\PL'.repeat(80)}]`;
     // Nothing fits these, so they have almost no instructions.
     const dead = Array.from({ length: 32 }, () => `${'a{0,1000}'.repeat(9)}[^\\s\\S]`);
 
@@ -245,7 +246,8 @@ describe('api: queues, gates and groups', () => {
     const seats = new Map<string, SeatState>();
     const changes: unknown[] = [];
     const member = (id: string) => workerOf(id, { group: 'db', role: 'backup', ttlMs: 300_000 }).onSeat((seat) => seats.set(id, seat));
-    const [first, second] = [member('db-1'), member('db-2').onState(({ data }) => changes.push(data))];
+    const first = member('db-1');
+    const second = member('db-2').onState(({ data }) => changes.push(data));
     for (const worker of [first, second]) await worker.start();
     const fence = first.seat?.fence ?? 0;
     expect([first.seat?.isHolder, second.seat?.holder]).to.deep.equal([true, 'db-1']);

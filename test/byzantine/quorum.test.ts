@@ -21,7 +21,8 @@ describe('byzantine: sizes of groups', () => {
 
   it('any two quorums share an honest member, and the honest ones are a quorum', () => {
     for (let n = 1; n <= 128; n++) {
-      const [f, quorum] = [faultTolerance(n), byzantineQuorum(n)];
+      const f = faultTolerance(n);
+      const quorum = byzantineQuorum(n);
       expect(2 * quorum - n, `${n} members`).to.be.greaterThan(f);
       expect(quorum, `${n} members`).to.be.at.most(n - f);
       expect(2 * (quorum - 1) - n, `${n} members: one less is too few`).to.be.at.most(f);

@@ -35,7 +35,8 @@ describe('client: a lock', () => {
 
   it('leaves the line when its wait ends or is aborted, and then never calls the function', async () => {
     const cluster = new MemoryCluster();
-    const [first, stop] = [holder(cluster), new AbortController()];
+    const first = holder(cluster);
+    const stop = new AbortController();
     await cluster.run(100);
     const others = [holder(cluster, { waitMs: 0 }), holder(cluster, { waitMs: 5000 }), holder(cluster, { signal: stop.signal })];
     await cluster.run(6000);
@@ -145,7 +146,8 @@ describe('client: a lock', () => {
   });
 
   it('passes on the abort of its caller, and is held until the function has ended', async () => {
-    const [cluster, stop] = [new MemoryCluster(), new AbortController()];
+    const cluster = new MemoryCluster();
+    const stop = new AbortController();
     const { seen, end } = holder(cluster, { signal: stop.signal });
     await cluster.run(100);
 

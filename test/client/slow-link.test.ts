@@ -167,7 +167,8 @@ describe('client: a slow link @slow', () => {
       const link = new SlowLink(speed);
       link.travelMs = 30;
       const client = link.client();
-      const [{ heartbeat }, renewedMs] = [client.tasks, new Map<string, number>()];
+      const { heartbeat } = client.tasks;
+      const renewedMs = new Map<string, number>();
       let longestMs = 0;
       client.tasks.heartbeat = async (id, ...rest) => {
         const answer = await heartbeat(id, ...rest);
@@ -228,7 +229,8 @@ describe('client: a slow link @slow', () => {
     const worker = createWorker({ client, agent: { id: 'w', capabilities: [], concurrency: 30 }, onError: () => {} });
     await link.outcome(client.tasks.submit({ type: 'long' }));
     await link.outcome(client.tasks.submitAll(Array.from({ length: 100 }, () => ({ type: 't', payload: 'x'.repeat(50_000) }))));
-    let [runs, stops] = [0, 0];
+    let runs = 0;
+    let stops = 0;
     worker.onTask('long', (_, { signal }) => new Promise(() => signal.addEventListener('abort', () => stops++)));
     worker.onTask('t', async () => {
       if (++runs === 40) link.speed = 62;

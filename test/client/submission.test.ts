@@ -59,7 +59,8 @@ describe("client: a submission's digest", () => {
       const names = Object.keys(value).toSorted();
       return `{${names.map((name) => `${JSON.stringify(name)}:${sorted(Reflect.get(value, name))}`).join()}}`;
     };
-    const [text, number] = [fc.string(), fc.nat()];
+    const text = fc.string();
+    const number = fc.nat();
     const payloads = fc.oneof(fc.jsonValue(), fc.dictionary(fc.constantFrom('9', '10', 'a', 'b'), number));
     const backoff = fc.record({ maxMs: number, factor: number, baseMs: number });
     const texts = { type: text, swarm: text, queue: text, title: text, requires: fc.array(text), labels: fc.dictionary(text, text) };

@@ -22,7 +22,8 @@ describe('client: wrong arguments of a program without types', () => {
   it('takes no batch for a repeat because its idempotencyKey is null, empty or no text', async () => {
     const submitAll = (key: unknown) => client.tasks.submitAll([{ type: 't' }], { idempotencyKey: untyped(key) });
 
-    const [first, second] = [await cluster.outcome(submitAll(null)), await cluster.outcome(submitAll(null))];
+    const first = await cluster.outcome(submitAll(null));
+    const second = await cluster.outcome(submitAll(null));
 
     expect(second[0]?.id).not.to.equal(first[0]?.id);
     expect(await errorOf(submitAll(''))).to.include('the idempotency key is empty');

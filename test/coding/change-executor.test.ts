@@ -7,7 +7,8 @@ import { Shop } from '../support/executor/shop.ts';
 
 describe('executor @slow', () => {
   it('makes a worktree handler with one call', async () => {
-    const [node, shop] = [await localNode(), new Shop()];
+    const node = await localNode();
+    const shop = new Shop();
     const client = createClient({ endpoints: [node.base] });
     const worker = createWorker({ client, agent: { id: 'a', capabilities: [] } });
     const driver = shellDriver({ command: 'echo 2 > price.txt' });

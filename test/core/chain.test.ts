@@ -6,7 +6,8 @@ describe('core: chain', () => {
   it('holds what a set would, also if a link is deleted twice', async () => {
     await fc.assert(
       fc.property(fc.array(fc.nat(8), { size: 'medium' }), (steps) => {
-        const [chain, set] = [new Chain<number>(), new Set<number>()];
+        const chain = new Chain<number>();
+        const set = new Set<number>();
         const links: ChainLink<number>[] = [];
         for (const step of steps) {
           const link = links[step];

@@ -3,7 +3,8 @@ import { SteadyMap } from '../../src/core/steady-map.ts';
 
 describe('core: a steady map', () => {
   it('has what a plain map has, through many sweeps', () => {
-    const [steady, plain] = [new SteadyMap<number, number>(), new Map<number, number>()];
+    const steady = new SteadyMap<number, number>();
+    const plain = new Map<number, number>();
     for (let i = 0; i < 20_000; i++) {
       const key = (i * 7919) % 2003;
       for (const map of [steady, plain]) {

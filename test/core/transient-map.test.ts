@@ -61,7 +61,8 @@ describe('core: a map for entries that come and go', () => {
 
     await fc.assert(
       fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
-        const [map, plain] = [new TransientMap<number, number>(), new Map<number, number>()];
+        const map = new TransientMap<number, number>();
+        const plain = new Map<number, number>();
         let counter = 0;
         for (const [at, { op, by }] of steps.entries()) {
           const [oldest] = plain.keys();
@@ -98,6 +99,8 @@ describe('core: a map for entries that come and go', () => {
 /** Undoes `ComputeUnseededHash` of V8, step by step. */
 function withHash(hash: number): number {
   const unshifted = (value: number, bits: number): number => (bits >= 32 ? value : unshifted(value ^ (value >>> bits), 2 * bits));
-  const [by2057, by5, by32767] = [0xc8de0639, 0xcccccccd, 0xbfff7fff];
+  const by2057 = 0xc8de0639;
+  const by5 = 0xcccccccd;
+  const by32767 = 0xbfff7fff;
   return Math.imul(unshifted(Math.imul(unshifted(Math.imul(unshifted(hash, 16), by2057), 4), by5), 12) + 1, by32767);
 }

@@ -81,7 +81,8 @@ describe('crypto: sealed values', () => {
     Object.assign(nodeHashes, { sha256: (bytes: Uint8Array) => sha256(Buffer.from('n1').equals(bytes) ? Buffer.from('n0') : bytes) });
     try {
       const all = await members(7);
-      const [value, reader] = [await dealTo(all, 3), await createSealKey()];
+      const value = await dealTo(all, 3);
+      const reader = await createSealKey();
 
       expect(await openValue(value, place, reader, await handed(value, all, reader))).to.equal('hush');
     } finally {
@@ -91,7 +92,8 @@ describe('crypto: sealed values', () => {
 
   it('ignores wrong shares, repeated ones and those of others', async () => {
     const all = await members(4);
-    const [value, other] = [await dealTo(all, 2), await dealTo(all, 2, 'other')];
+    const value = await dealTo(all, 2);
+    const other = await dealTo(all, 2, 'other');
     const reader = await createSealKey();
     const [first = { node: nodeId('none'), sealed: '' }, ...rest] = await handed(value, all, reader);
     const wrong = [
@@ -172,7 +174,9 @@ describe('crypto: shares that follow the members @slow', () => {
   };
 
   it('F + 1 old holders give all new members shares, also when F grows', async () => {
-    const [old, members7, reader] = [await members(4), await members(7), await createSealKey()];
+    const old = await members(4);
+    const members7 = await members(7);
+    const reader = await createSealKey();
     const value = await dealTo(old, 2);
 
     const moved = await follow(value, members7, await splitBy(value, old.slice(2), members7, 3));
@@ -184,7 +188,8 @@ describe('crypto: shares that follow the members @slow', () => {
   });
 
   it("a former member's share is of no use beside a new one", async () => {
-    const [old, reader] = [await members(4), await createSealKey()];
+    const old = await members(4);
+    const reader = await createSealKey();
     const value = await dealTo(old, 2);
 
     const moved = await follow(value, old, await splitBy(value, old.slice(0, 2), old, 2));
@@ -197,7 +202,8 @@ describe('crypto: shares that follow the members @slow', () => {
 
   it('a member takes no share from a split with a wrong part, of another key, or of too few', async () => {
     const old = await members(4);
-    const [value, other] = [await dealTo(old, 2), await dealTo(old, 2)];
+    const value = await dealTo(old, 2);
+    const other = await dealTo(old, 2);
     const [first, second] = (await splitBy(value, old.slice(0, 2), old, 2)) as [SplitShare, SplitShare];
     const [foreign] = (await splitBy(other, old.slice(1, 2), old, 2)) as [SplitShare];
     const [longer] = (await splitBy(value, old.slice(1, 2), old, 3)) as [SplitShare];

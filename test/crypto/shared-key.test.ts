@@ -8,7 +8,8 @@ describe('crypto: a key in shares', () => {
   afterEach(() => mock.restoreAll());
 
   it('gives a share, and not the key, to a node whose hash begins with 64 zero bits', () => {
-    const [key, liar] = [createKey(), nodeId('liar')];
+    const key = createKey();
+    const liar = nodeId('liar');
     const split = splitKey(key, 2);
     mock.method(nodeHashes, 'sha256', () => new Uint8Array(32));
 

@@ -34,11 +34,15 @@ describe('an invitation', () => {
 describe("a node's own certificate", () => {
   it('is issued again for a new day and for a new name', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'quorate-authority-'));
-    const [path, nowMs, yearMs] = [join(folder, 'authority.pem'), Date.now(), 365 * 86_400_000];
+    const path = join(folder, 'authority.pem');
+    const nowMs = Date.now();
+    const yearMs = 365 * 86_400_000;
     const { cert, key } = await createAuthority(nowMs);
     writeFileSync(path, cert + key);
 
-    const [first, again, later] = [await ownTls(path, {}, nowMs), await ownTls(path, {}, nowMs), await ownTls(path, {}, nowMs + yearMs)];
+    const first = await ownTls(path, {}, nowMs);
+    const again = await ownTls(path, {}, nowMs);
+    const later = await ownTls(path, {}, nowMs + yearMs);
     const moved = new X509Certificate((await ownTls(path, { advertiseHttp: 'https://[fd00::4]:7400' }, nowMs + yearMs)).cert);
     rmSync(folder, { recursive: true });
 

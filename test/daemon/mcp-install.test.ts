@@ -44,7 +44,8 @@ describe('daemon: mcp install', () => {
     });
 
   it('names the executable itself, and not the link to it that npx keeps in its cache', async () => {
-    const [link, target] = [join(home, 'link'), join(realpathSync(home), 'quorate.js')];
+    const link = join(home, 'link');
+    const target = join(realpathSync(home), 'quorate.js');
     write('quorate.js', '');
     symlinkSync(target, link);
     const args = ['mcp', 'install', 'claude'];

@@ -389,7 +389,8 @@ describe('daemon: pictures of simulated runs @slow', () => {
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
   it('draws the first of several runs that all went well', async () => {
-    const [svg, html] = [join(folder, 'run.svg'), join(folder, 'run.html')];
+    const svg = join(folder, 'run.svg');
+    const html = join(folder, 'run.html');
 
     const { code } = await run('sim', 'run', 'random', '--seed', '2', '--seeds', '2', '--steps', '500', '--svg', svg, '--html', html);
 

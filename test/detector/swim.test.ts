@@ -118,7 +118,8 @@ describe('SWIM with Lifeguard', () => {
   });
 
   it('gives a suspect more time to refute the slower it is itself', () => {
-    const [well, slow] = [swim(), swim()];
+    const well = swim();
+    const slow = swim();
     for (let i = 0; i < 3; i++) slow.health.onLoopDelay(1000);
     // No other node confirms n2's suspicion, because this node hears n1: 6 * 4 periods.
     for (const one of [well, slow]) say(one, update('suspect', 3));
@@ -146,7 +147,8 @@ describe('SWIM with Lifeguard', () => {
     );
     await fc.assert(
       fc.property(news, fc.integer(), (sayings, seed) => {
-        const [a, b] = [swim(), swim()];
+        const a = swim();
+        const b = swim();
         const random = new SeededRandom(seed);
         const shuffled = sayings.map((item) => ({ item, at: random.below(1000) })).toSorted((x, y) => x.at - y.at);
         for (const { status, incarnation } of sayings) say(a, update(status, incarnation));

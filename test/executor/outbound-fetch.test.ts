@@ -12,7 +12,7 @@ import { expect } from 'chai';
 /** Asks as a forge and as a model. It is a process, because Node.js reads NODE_EXTRA_CA_CERTS only at its start. */
 const program = `
   const [source, url] = process.argv.slice(1);
-  const [{ ForgeHttp }, { ChatServer }] = await Promise.all(['forge/forge-http.js', 'model/chat-server.js'].map((path) => import(source + path)));
+  const [{ ForgeHttp }, { ChatServer }] = await Promise.all(['coding/forge/forge-http.js', 'models/chat-server.js'].map((path) => import(source + path)));
   const { env } = process;
   // As on a busy machine, the server answers the greeting before the client goes on.
   const tls = process.getBuiltinModule('tls');
@@ -30,7 +30,10 @@ const program = `
 
 describe('executor: a forge and a model behind a proxy @slow', function () {
   this.timeout(60_000);
-  let [folder, port, proxyPort, seen] = ['', 0, 0, ''];
+  let folder = '';
+  let port = 0;
+  let proxyPort = 0;
+  let seen = '';
   let keys: unknown[] = [];
   let server: Server;
   const proxy = createServer().on('connect', ({ url, headers }: IncomingMessage, socket: Socket) => {
@@ -44,8 +47,9 @@ describe('executor: a forge and a model behind a proxy @slow', function () {
 
   async function ask(host: string, password: string, more = {}): Promise<string> {
     const env = { HTTPS_PROXY: `http://me:${password}@127.0.0.1:${proxyPort}`, NODE_EXTRA_CA_CERTS: join(folder, 'pem'), ...more };
-    const args = ['--input-type=module', '-e', program, new URL('../../../src/executor/', import.meta.url).href, `https://${host}:${port}`];
-    [seen, keys] = ['', []];
+    const args = ['--input-type=module', '-e', program, new URL('../../src/', import.meta.url).href, `https://${host}:${port}`];
+    seen = '';
+    keys = [];
     return (await promisify(execFile)(process.execPath, args, { env })).stdout;
   }
 

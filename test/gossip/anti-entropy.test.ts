@@ -23,7 +23,9 @@ class FixedRandom extends SeededRandom {
 
 /** The anti-entropy of n1, which started at 0 ms. n4 is no member. */
 function setUp(hasRoom?: HasRoom) {
-  const [store, random, bill] = [new Store(isMember, hasRoom), new FixedRandom(1), new Bill()];
+  const store = new Store(isMember, hasRoom);
+  const random = new FixedRandom(1);
+  const bill = new Bill();
   const repairs = new AntiEntropy(store, random, bill, 0);
   repairs.setMembers(isMember, 7);
   const write = (key: string, at: Dot, seen: readonly Dot[] = []): void => {

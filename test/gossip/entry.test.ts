@@ -34,7 +34,8 @@ function live(history: readonly Step[]) {
   const all: GossipEntry[] = [];
   const written: { readonly builtOn: ReadonlySet<number>; readonly value: Sibling }[] = [];
   for (const { kind, to, from } of history) {
-    const [own, other] = [held[to], held[from]];
+    const own = held[to];
+    const other = held[from];
     const node = nodes[to];
     if (kind === 'write' && node !== undefined) {
       const value = sibling(dot(node, written.length + 1), { stamp: 1 + (written.length % 3) });
@@ -67,7 +68,9 @@ describe('gossip: dotted version vectors', () => {
       fc.property(steps, fc.nat(), fc.nat(), fc.nat(), (history, i, j, k) => {
         const { all } = live([{ kind: 'write', to: 0, from: 0 }, ...history]);
         const pick = (at: number): GossipEntry => all[at % all.length] as GossipEntry;
-        const [a, b, c] = [pick(i), pick(j), pick(k)];
+        const a = pick(i);
+        const b = pick(j);
+        const c = pick(k);
 
         expect(merge(a, b)).to.deep.equal(merge(b, a));
         expect(merge(a, merge(b, c))).to.deep.equal(merge(merge(a, b), c));
@@ -160,7 +163,8 @@ describe('gossip: dotted version vectors', () => {
   ];
   for (const [what, winner, loser] of twins)
     it(`takes ${what} of two values of one dot, on all nodes`, () => {
-      const [a, b] = [entryAt(dot(n1, 1), winner), entryAt(dot(n1, 1), loser)];
+      const a = entryAt(dot(n1, 1), winner);
+      const b = entryAt(dot(n1, 1), loser);
 
       expect([merge(a, b), merge(b, a)]).to.deep.equal([a, a]);
     });
@@ -181,7 +185,8 @@ describe('gossip: dotted version vectors', () => {
   });
 
   it('takes a write that has seen everything as it is, and puts several new values in order', () => {
-    const [old, next] = [entryAt(dot(n1, 1)), entryAt(dot(n1, 2))];
+    const old = entryAt(dot(n1, 1));
+    const next = entryAt(dot(n1, 2));
     const unsorted = { vector: [dot(n1, 2), dot(n2, 1)], siblings: [sibling(dot(n1, 2)), sibling(dot(n2, 1))] };
 
     expect(merge(old, next)).to.equal(next);

@@ -557,7 +557,8 @@ describe('gossip: which node may write what', () => {
     const readOf = (count: number, vector: readonly Dot[]): number => {
       const circle = new Circle([n1, n2]);
       const batches = Array.from({ length: 100 }, (_, i) => {
-        const [low, high] = [dot(n2, i * count + 1).counter, dot(n2, (i + 1) * count).counter];
+        const low = dot(n2, i * count + 1).counter;
+        const high = dot(n2, (i + 1) * count).counter;
         const update = { key: 'a', vector, stamp: 1, generation: 1, role: 'owner', value: undefined } as const;
         const updates = Array.from({ length: count }, (_one, j) => ({ ...update, counter: low + j }));
         return circle.seals.sealer(n2).seal({ origin: n2, epoch: 1, low, high, stamp: 1, count }, updates);
@@ -574,7 +575,9 @@ describe('gossip: which node may write what', () => {
     const circle = new Circle([n1, n2, n3]);
     circle.write(n3, 'a', 'one');
     circle.give(n2, n3, circle.batches(n3));
-    const [low, high, stamp] = [dot(n1, 1).counter, dot(n1, 1).counter, 1];
+    const low = dot(n1, 1).counter;
+    const high = dot(n1, 1).counter;
+    const stamp = 1;
     const vector = [dot(n3, 2 + gossipLimits.countersAhead)];
     const update = { key: 'a', counter: high, vector, stamp, generation: 1, role: 'owner', value: text('two') } as const;
     const batch = circle.seals.sealer(n1).seal({ origin: n1, epoch: 1, low, high, stamp, count: 1 }, [update]);

@@ -26,7 +26,8 @@ function apart(): Circle {
 
 /** The two exchange digests, as during a heal, and then their entries. */
 function reunite(circle: Circle): void {
-  const [of1, of2] = [circle.node(n1).digest, circle.node(n2).digest];
+  const of1 = circle.node(n1).digest;
+  const of2 = circle.node(n2).digest;
   circle.node(n1).meetPeer(n2, of2, circle.now);
   circle.node(n2).meetPeer(n1, of1, circle.now);
 }
@@ -68,7 +69,8 @@ describe('gossip: meeting a lost peer', () => {
     circle.meet(n1, n2);
 
     const { values, conflicts } = circle.node(n1).merged;
-    const [one, two] = [dot(n1, 2), dot(n2, 1)];
+    const one = dot(n1, 2);
+    const two = dot(n2, 1);
 
     expect(values).to.equal(2);
     // Both wrote at the same time, but n1's clock had already issued a timestamp in that millisecond.
@@ -270,7 +272,8 @@ describe('gossip: what a lost peer still owes', () => {
   });
 
   it('counts as removed only a key that had a value, and nothing from other peers or earlier splits', () => {
-    const [value, removal] = [entry(dot(n1, 1)), tombstone(dot(n2, 1))];
+    const value = entry(dot(n1, 1));
+    const removal = tombstone(dot(n2, 1));
     const removedBy = (before: GossipEntry | undefined, after: GossipEntry | undefined, peer = n2): number => {
       const reunion = met();
       reunion.onTaken(n2, 'earlier', value, undefined);

@@ -431,7 +431,8 @@ describe('gossip: the timer of tombstones', () => {
 
 describe('gossip: the payer', () => {
   function billOf(act: (circle: Circle) => unknown): { origin: number; sender: number | undefined } {
-    const [circle, budgets] = [new Circle(members), new Bill()];
+    const circle = new Circle(members);
+    const budgets = new Bill();
     circle.start(n1, members, { boot: 1, budgets });
     act(circle);
     return { origin: budgets.total, sender: budgets.chores?.total };

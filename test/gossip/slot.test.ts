@@ -25,7 +25,8 @@ describe('gossip: the slot of a key', () => {
       entry('a', 10, [10]),
       entry('a', 11, [11]),
     ];
-    const [slot, taken] = [new Slot('key', entry('a', 1)), entries()];
+    const slot = new Slot('key', entry('a', 1));
+    const taken = entries();
 
     const given = taken.map((each) => {
       slot.write(each);

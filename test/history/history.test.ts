@@ -3,7 +3,8 @@ import { nodeId, taskId } from '../../src/core/ids.ts';
 import { deleting, historyKey } from '../../src/history/keys.ts';
 import { Archive, Keeper } from './support.ts';
 
-const [n1, n2] = [nodeId('n1'), nodeId('n2')];
+const n1 = nodeId('n1');
+const n2 = nodeId('n2');
 
 /** A node that has written so many ends. */
 function written(count: number, options?: ConstructorParameters<typeof Keeper>[2]) {
@@ -177,7 +178,8 @@ describe('history: retention and erasure', () => {
   it('keeps the newest records within its quota, and says that it has cut', () => {
     const { node, ids } = written(200, { maxBytes: 10_000 });
 
-    const [listed, { bytes, cutTs, largestQueue }] = [node.list(), node.history.status()];
+    const listed = node.list();
+    const { bytes, cutTs, largestQueue } = node.history.status();
 
     expect(listed).to.deep.include({ ids: ids.slice(-listed.ids.length), gaps: [] });
     expect(bytes).to.be.within(5000, 10_000);

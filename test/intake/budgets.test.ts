@@ -15,7 +15,8 @@ describe('intake: the budget of a member', () => {
 
   it('forgets senders whose budget is full again, and no debt', async () => {
     const some = new Budgets<object>({ monotonicMs: () => nowMs }, 10);
-    const [idle, debtor] = [new WeakRef({}), {}];
+    const idle = new WeakRef({});
+    const debtor = {};
     some.admits(idle.deref() ?? {});
     nowMs = 2000;
     some.serve(debtor, 20, () => {});

@@ -10,7 +10,8 @@ describe('intake: connections whose reads take long', () => {
   const read = (id: number, ms: number): void => reads.charge(defined(all[id], 'there are nine'), ms);
 
   beforeEach(() => {
-    [turns, paused] = [[], new Set()];
+    turns = [];
+    paused = new Set();
     reads = new CostlyReads({ defer: (job) => void turns.push(job) }, () => all);
   });
 

@@ -40,7 +40,8 @@ describe('intake: items of many senders that wait', () => {
 
   it('frees the room of an item that is deleted, and deletes it once', () => {
     const queue = new FairQueue<string, Item>(4, 1e9);
-    const [first, second] = [item('a', 1), item('a', 1)];
+    const first = item('a', 1);
+    const second = item('a', 1);
     queue.add(first);
     queue.add(second);
     expect(queue.fits('a', 1)).to.equal(false);

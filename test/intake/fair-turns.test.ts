@@ -5,12 +5,14 @@ import { FairTurns } from '../../src/intake/fair-turns.ts';
 function turnsUntilServed(client: string, price: number, requests = 1): number {
   const jobs: (() => void)[] = [];
   const turns = new FairTurns({ defer: (job) => void jobs.push(job) }, 512);
-  const [greedy, own] = [turns.of('greedy'), turns.of(client)];
+  const greedy = turns.of('greedy');
+  const own = turns.of(client);
   const flood = (): void => {
     while (greedy.take(flood)) greedy.charge(price);
   };
   for (let stream = 0; stream < 1000; stream++) flood();
-  let [count, left] = [0, requests];
+  let count = 0;
+  let left = requests;
   const ask = (): void => {
     while (left > 0 && own.take(ask)) left--;
   };

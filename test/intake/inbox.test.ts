@@ -3,7 +3,8 @@ import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { Budgets, prices } from '../../src/intake/budgets.ts';
 import { Inbox } from '../../src/intake/inbox.ts';
 
-const [n1, n2] = [nodeId('n1'), nodeId('n2')];
+const n1 = nodeId('n1');
+const n2 = nodeId('n2');
 const stillClock = { monotonicMs: () => 0, unixMs: () => 0 };
 const mebibyte = new Uint8Array(2 ** 20);
 

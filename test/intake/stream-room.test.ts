@@ -31,7 +31,8 @@ describe('intake: memory of streams', () => {
 
   it('has a little for each stream, and is free again when the stream has left', () => {
     const shared = room();
-    const [first, second] = [placeIn(shared, 'token'), placeIn(shared, 'token')];
+    const first = placeIn(shared, 'token');
+    const second = placeIn(shared, 'token');
     while (first.requests.take(1024));
 
     expect([second.requests.take(30_000), second.requests.take(30_000)]).to.deep.equal([true, false]);
@@ -52,7 +53,8 @@ describe('intake: memory of streams', () => {
 
   it('is not counted for what a stream still handles after it has left', () => {
     const shared = room();
-    const [gone, other] = [placeIn(shared, 'token'), placeIn(shared, 'token')];
+    const gone = placeIn(shared, 'token');
+    const other = placeIn(shared, 'token');
     for (const { messages } of [gone, gone, other, other]) messages.take(1000);
 
     gone.messages.leave();

@@ -9,7 +9,8 @@ describe('answers: a pattern in linear time', () => {
     ' ',
   ))
     it(`matches as JavaScript does for ${source}`, () => {
-      const [linear, native] = [linearPattern(source), new RegExp(source, 'u')];
+      const linear = linearPattern(source);
+      const native = new RegExp(source, 'u');
 
       expect(linear).to.not.be.instanceOf(RegExp);
       expect(texts.filter((text) => linear.test(text))).to.deep.equal(texts.filter((text) => native.test(text)));

@@ -22,8 +22,12 @@ describe('model: a worker @slow', () => {
   let node: LocalNode;
   let client: QuorateClient;
   let worker: Worker | undefined;
-  let [url, folder, id, tests] = ['', '', '', 0];
-  let [moves, calls]: [ModelMove[], ModelCall[]] = [[], []];
+  let url = '';
+  let folder = '';
+  let id = '';
+  let tests = 0;
+  let moves: ModelMove[] = [];
+  let calls: ModelCall[] = [];
   let script: ((call: ModelCall) => ModelMove) | undefined;
   /** Hangs once it has no move left, and no script. */
   const model = new ScriptedModel((call) => {
@@ -32,12 +36,18 @@ describe('model: a worker @slow', () => {
   });
 
   before(async () => {
-    [node, url, folder] = [await localNode(), await model.start(), mkdtempSync(join(tmpdir(), 'quorate-model-'))];
+    node = await localNode();
+    url = await model.start();
+    folder = mkdtempSync(join(tmpdir(), 'quorate-model-'));
     client = createClient({ endpoints: [node.base] });
   });
   beforeEach(() => {
     tests++;
-    [id, moves, calls, worker, script] = [`t${tests}`, [], [], undefined, undefined];
+    id = `t${tests}`;
+    moves = [];
+    calls = [];
+    worker = undefined;
+    script = undefined;
   });
   afterEach(() => worker?.drain());
   after(async () => {
@@ -85,7 +95,8 @@ describe('model: a worker @slow', () => {
   });
 
   it('finds the route and the way to ask for JSON that the server has, and remembers both', async () => {
-    const [open, good] = [{ ...answerSchema, required: [] }, { content: '{}' }];
+    const open = { ...answerSchema, required: [] };
+    const good = { content: '{}' };
     moves = [refusal(400, 'no json_schema'), refusal(422, 'no response_format'), refusal(404, ''), good, good];
 
     await Promise.all([work(driverAt(new URL(url).origin)), submit({ answerSchema: open })]);
@@ -314,7 +325,8 @@ describe('model: a worker @slow', () => {
   });
 
   it('reads a prompt as Windows saves it, and submits nothing for a wrong column or file', async () => {
-    const [table, file] = [join(folder, 'firms.csv'), join(folder, 'my prompt.txt')];
+    const table = join(folder, 'firms.csv');
+    const file = join(folder, 'my prompt.txt');
     writeFileSync(table, 'Firm name,City\nA,Oslo\n');
     writeFileSync(file, '\uFEFFRate\r\n{{Firm name}}\r\n');
     const send = (prompt: string) => quorate('task', 'submit', id, '--id', id, '--from', table, '--prompt', prompt);

@@ -79,7 +79,8 @@ describe('node: with gossipsub', () => {
 describe('node: a genesis that was edited after the first start', () => {
   it('is refused with other founders or another guard, and accepted with other addresses', async () => {
     const port = await freePorts(2);
-    const [config, other] = [await soleNode(port, () => {}), await soleNode(port + 1, () => {})];
+    const config = await soleNode(port, () => {});
+    const other = await soleNode(port + 1, () => {});
     const { members } = config.genesis;
     const startWith = (change: Partial<NodeConfig['genesis']>): Promise<string> =>
       startNode({ ...config, genesis: { ...config.genesis, ...change } }).then((node) => node.stop().then(() => 'started'), String);
@@ -176,7 +177,8 @@ describe('node: an older copy of its data directory @slow', () => {
 
     const copy = await start(config);
     await until('the copy to learn what it is', () => fatal[0]);
-    const [sent, turns] = [await countOf(copy, 'quorate_peer_frames_sent_total'), await countOf(copy, 'quorate_turns_total')];
+    const sent = await countOf(copy, 'quorate_peer_frames_sent_total');
+    const turns = await countOf(copy, 'quorate_turns_total');
     await until('more turns', async () => ((await countOf(copy, 'quorate_turns_total')) > turns + 50 ? true : undefined));
     const sentLater = await countOf(copy, 'quorate_peer_frames_sent_total');
 

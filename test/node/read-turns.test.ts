@@ -5,7 +5,8 @@ import { ReadTurns } from '../../src/node/history/read-turns.ts';
 describe('node: turns of reads of the history', () => {
   it('runs 4 at a time, lets 256 wait, and half as many of one token', async () => {
     const turns = new ReadTurns();
-    let [running, most] = [0, 0];
+    let running = 0;
+    let most = 0;
     const read = async (): Promise<string> => {
       most = Math.max(most, ++running);
       await Promise.resolve();

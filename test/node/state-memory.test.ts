@@ -105,7 +105,8 @@ describe('node: the memory that it counts for its state @slow', () => {
 
     const { state, bytes } = measured(() => {
       const restored = new Log();
-      [restored.state, restored.index] = [ClusterState.restore(decodeSnapshot(chunks)), log.index];
+      restored.state = ClusterState.restore(decodeSnapshot(chunks));
+      restored.index = log.index;
       for (const id of ids) restored.must({ op: 'CancelTask', task: id });
       restored.later(restored.state.limits.retentionMs);
       while (restored.state.tasks.size > 0) restored.tick();

@@ -106,7 +106,8 @@ describe('node: traces', () => {
   });
 
   it('has the last attempt under the same id at a node that has missed the earlier steps', () => {
-    const [whole, late] = [new TracedLog().trace(), new TracedLog()];
+    const whole = new TracedLog().trace();
+    const late = new TracedLog();
     for (const log of [whole, late]) {
       log.after(0, () => [log.submit('t'), log.starts('t'), log.begin('t'), log.lose(['a1']), log.join('a1')]);
       log.after(10, () => log.starts('t'));

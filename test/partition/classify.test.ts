@@ -143,7 +143,8 @@ describe('partition: the matrix of adverts', () => {
 
   it('holds 128 members: a side, its quorum and a clique of it are found', () => {
     const many = nodes(128);
-    const [left, right] = [many.slice(0, 50), many.slice(50)];
+    const left = many.slice(0, 50);
+    const right = many.slice(50);
     const matrix = new Matrix();
     for (const node of many) matrix.put(advert(node, 1, left.includes(node) ? left : right), 0);
 

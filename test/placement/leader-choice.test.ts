@@ -4,7 +4,9 @@ import type { Layout } from '../../src/placement/layout.ts';
 import { LeaderChoice, orderOfCandidates, type Outlook, type SeenVoter } from '../../src/placement/leader-choice.ts';
 
 const layout: Layout = { survive: 'region', voters: { a: 1, b: 1, c: 1 }, leaders: ['a', 'b'] };
-const [a1, b1, c1] = [nodeId('a1'), nodeId('b1'), nodeId('c1')];
+const a1 = nodeId('a1');
+const b1 = nodeId('b1');
+const c1 = nodeId('c1');
 
 const voter = (name: string, more: Partial<SeenVoter> = {}): SeenVoter => ({
   nodeId: nodeId(name),

@@ -74,7 +74,8 @@ function runs(pid: number): boolean {
     writeFileSync(join(dir, 'tracer.cjs'), '');
     const env = { ...process.env, NODE_OPTIONS: '--require ./tracer.cjs' };
     const worker = spawn(process.execPath, ['--input-type=module', '-e', script, command], { cwd: dir, env });
-    const [shell, pid] = [await pidIn('shell'), await pidIn('pid')];
+    const shell = await pidIn('shell');
+    const pid = await pidIn('pid');
     await until('the end of the shell', () => !existsSync(`/proc/${shell}`) || undefined);
 
     worker.kill('SIGKILL');
@@ -85,7 +86,8 @@ function runs(pid: number): boolean {
 
   it('end before a failure is reported, so that the next attempt runs alone; those of a success stay @slow', async () => {
     const node = await localNode();
-    const [at, stop] = [['--endpoints', node.base], new AbortController()];
+    const at = ['--endpoints', node.base];
+    const stop = new AbortController();
     const exec = `sleep 20 >/dev/null 2>&1 & echo $! >${dir}/$QUORATE_TASK_ID; exit $(cat)`;
     const parts = { interrupt: stop.signal, env: { PATH: process.env['PATH'] } };
     const worker = runWith(parts, 'agent', 'run', '--id', 'a', '--capabilities', 'x', '--exec', exec, ...at);

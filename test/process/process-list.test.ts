@@ -22,7 +22,8 @@ function blockUntil(isMet: () => boolean): void {
 
     child.kill('SIGSTOP');
     blockUntil(() => isFrozen(pid));
-    const [byPs, byProc] = [factsByPs(pid), factsOf(pid)];
+    const byPs = factsByPs(pid);
+    const byProc = factsOf(pid);
     child.kill('SIGKILL');
     blockUntil(() => !holdsFiles(pid));
 

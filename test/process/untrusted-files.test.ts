@@ -6,7 +6,8 @@ import { expect } from 'chai';
 import { makePlainFolder, readUntrusted, removeFolder } from '../../src/process/untrusted-files.ts';
 
 describe('the reader of files that a command has written', () => {
-  let [top, root] = ['', ''];
+  let top = '';
+  let root = '';
   beforeEach(() => {
     top = mkdtempSync(join(tmpdir(), 'quorate-untrusted-'));
     root = join(top, 'root');

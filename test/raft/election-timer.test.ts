@@ -94,7 +94,8 @@ describe('raft: the election timer after a lost connection to the leader', () =>
   });
 
   it('is usual again once the leader is heard, or from the next draw on after a calm', () => {
-    const [heard, calmed] = [timerWith(), timerWith()];
+    const heard = timerWith();
+    const calmed = timerWith();
     for (const timer of [heard, calmed]) timer.hasten();
 
     heard.hear();

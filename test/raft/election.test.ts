@@ -267,7 +267,8 @@ describe('raft: pre-vote, check-quorum, stickiness (thesis §4.2.3, §6.2, §9.6
       network.heal();
       return network;
     };
-    const [patient, hasty] = [shatter(), shatter()];
+    const patient = shatter();
+    const hasty = shatter();
 
     for (const id of three) hasty.at(id).campaignSoon();
     for (const network of [patient, hasty]) network.tick(10);

@@ -86,7 +86,8 @@ describe('raft: when a node campaigns', () => {
     ['with leases', { preVote: true, checkQuorum: true, leaseMs: 1 }, 10],
   ] as const)
     it(`is ${ticks} ticks after a lost leader or a returned majority, ${what}`, () => {
-      const [led, alone] = [follower(options), makeRaft(n1, three, {}, { random, ...options })];
+      const led = follower(options);
+      const alone = makeRaft(n1, three, {}, { random, ...options });
 
       led.reportUnreachable(n2);
       alone.campaignSoon();
@@ -127,7 +128,8 @@ describe('raft: when a node campaigns', () => {
   });
 
   it('is never as a leader, and not on request as a learner', () => {
-    const [leader, learner] = [elected(), makeRaft(n4, three, { learners: [n4] })];
+    const leader = elected();
+    const learner = makeRaft(n4, three, { learners: [n4] });
 
     leader.campaign();
     for (const message of [heartbeat(), { type: 'TimeoutNow', term: 1, leaderCommit: 0 } as const]) learner.step(n2, message);
@@ -150,7 +152,8 @@ describe('raft: a leader that stands above a term', () => {
   });
 
   it('does not while it has a committed change to apply, and no follower does', () => {
-    const [leader, led] = [settled(), follower()];
+    const leader = settled();
+    const led = follower();
     leader.proposeConfigChange({ transition: 'auto', changes: [{ type: 'add-learner', node: n4 }], context: '' });
     drain(leader);
     leader.step(n2, ack(2));

@@ -10,10 +10,8 @@ import { hardState, three, vote } from './script.ts';
 const lostDisk = (nonce: number): RejoinState => ({ kind: 'lost-disk', nonce });
 const codeOf = (kind: RejoinState['kind']): number => rejoinCodeOf({ kind, nonce: 7 });
 const lossOf = (kind: RejoinState['kind']): OwnLoss => new OwnLoss(hardState({ rejoining: codeOf(kind) }));
-const [noLog, someLog] = [
-  { index: 0, term: 0 },
-  { index: 1, term: 1 },
-];
+const noLog = { index: 0, term: 0 };
+const someLog = { index: 1, term: 1 };
 const empty = requestVote({ preVote: true });
 
 describe('raft: a rejoin entry', () => {

@@ -356,7 +356,9 @@ describe('raft: a founder with an empty volume', () => {
     ['is empty too', [], 1],
   ] as const)
     it(`founds ${leaders} clusters with all voters like it, if a spare ${spare}`, () => {
-      const [network, voters, learners] = [new Network(three, product), [n1, n2], [n3]];
+      const network = new Network(three, product);
+      const voters = [n1, n2];
+      const learners = [n3];
       const hardState = { ...emptyDisk.hardState, rejoining: uncertainLoss('empty-volume', 1) };
       for (const id of voters) network.nodes.set(id, makeRaft(id, voters, { hardState, learners }, product));
       network.nodes.set(n3, makeRaft(n3, voters, { entries: [...entries], learners }, product));

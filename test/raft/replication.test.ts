@@ -44,7 +44,8 @@ describe('raft: log replication (§5.3)', () => {
       network.settle();
       return [n2, n3].map((id) => network.at(id).commitIndex);
     };
-    const [tick, write] = [() => leader.tick(), () => leader.propose(new Uint8Array([7]))];
+    const tick = () => leader.tick();
+    const write = () => leader.propose(new Uint8Array([7]));
 
     expect([tick, write, write, write, tick].map(after)).to.deep.equal([
       [1, 1],

@@ -29,7 +29,8 @@ describe('registry: a frozen view', () => {
 
   it('costs one copy for each record that changes, and nothing after its release', () => {
     const former = new Former<string, number>();
-    let [copies, releases] = [0, 0];
+    let copies = 0;
+    let releases = 0;
     const view = former.freeze(Object.assign(['a', 'b'], { release: () => void releases++ }), () => 0);
     for (const key of ['a', 'a']) former.keep(key, () => ++copies);
     expect([[...view], former.isViewed]).to.deep.equal([[1, 0], true]);

@@ -7,7 +7,9 @@ import { CapabilityIndex } from '../../src/registry/capability-index.ts';
 import { Registry } from '../../src/registry/registry.ts';
 import { everyAgent, idsOf, registration, registryOf } from './support.ts';
 
-const [a, b, c] = [agentId('a'), agentId('b'), agentId('c')];
+const a = agentId('a');
+const b = agentId('b');
+const c = agentId('c');
 const closed: Breaker = { failures: 1, lastTask: 't', lastIndex: 1, trialTs: undefined };
 const open: Breaker = { ...closed, trialTs: 5 };
 const rest: Rest = { reason: 'limit', untilTs: 9, spreadMs: 0, queue: 'q', count: 1 };

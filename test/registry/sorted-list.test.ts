@@ -35,7 +35,8 @@ describe('registry: sorted list', () => {
         const model = new Set<number>();
         for (const { from, count, stride, isAdded } of steps) {
           const items = Array.from({ length: count }, (_, k) => from + k * stride).filter((item) => model.has(item) !== isAdded);
-          const [before, view] = [[...list].join(), list.freeze()];
+          const before = [...list].join();
+          const view = list.freeze();
           list[isAdded ? 'addAll' : 'deleteAll'](items);
           for (const item of items) model[isAdded ? 'add' : 'delete'](item);
 
@@ -134,7 +135,8 @@ describe('registry: the work of a sorted list', () => {
 
   it('keeps a view as it was through single changes, also after the release of another view', () => {
     const { list } = evens();
-    const [released, view] = [list.freeze(), list.freeze()];
+    const released = list.freeze();
+    const view = list.freeze();
     released.release();
 
     list.add(1);

@@ -91,7 +91,8 @@ export const steps: Program = async (run) => {
 };
 
 export const commands: Program = async ({ build, url, name }) => {
-  const [values, shapes]: [unknown[], Record<string, unknown>] = [[], {}];
+  const values: unknown[] = [];
+  const shapes: Record<string, unknown> = {};
   for (const line of [
     'kv put X v',
     'kv get X',

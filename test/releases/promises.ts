@@ -182,7 +182,8 @@ for (const { version, commit, stateVersion, data, unfinished = {} } of releases)
       directory = mkdtempSync(join(tmpdir(), 'quorate-release-'));
       const given = process.env[`BUILT_${commit}`];
       const { tree, remove } = given === undefined ? await buildCommit(commit, new AbortController().signal) : { tree: given };
-      [release, removeBuild] = [new Build(tree), remove];
+      release = new Build(tree);
+      removeBuild = remove;
     });
 
     before('stores data and runs its programs', async () => {
@@ -200,7 +201,8 @@ for (const { version, commit, stateVersion, data, unfinished = {} } of releases)
         // On a slow machine, the programs together outlast the agent's time to live.
         await call(url, 'POST', 'agents/holder/heartbeat', { generation: stored['agents/holder']?.['generation'] });
       }
-      const [open, decided] = [await openVote('open'), await openVote('decided')];
+      const open = await openVote('open');
+      const decided = await openVote('decided');
       await approve(release, open, [url]);
       await approve(release, decided, urls.slice(0, 3));
       votes = { open, certificate: (await call(url, 'GET', `votes/${decided}?wait=60s`))['certificate'] };
@@ -274,7 +276,8 @@ for (const { version, commit, stateVersion, data, unfinished = {} } of releases)
         openWithLateNode({ release, stateVersion, data, directory: join(directory, `late-${isLeftOut}`), expectSame }, isLeftOut));
 
     it('has its snapshot file restored', async () => {
-      const [place, port] = [`--data-dir=${join(directory, 'restored')}`, await freeRange(2)];
+      const place = `--data-dir=${join(directory, 'restored')}`;
+      const port = await freeRange(2);
       await today.run('snapshot', 'restore', join(directory, 'snapshot'), place, `--http-port=${port}`, `--peer-port=${port + 1}`);
       const node = spawn(process.execPath, [today.executable, 'start', place], { stdio: 'ignore' });
       try {

@@ -123,7 +123,8 @@ export const sleepingSteps: Work = async ({ build, url }) => {
 /** A change whose worker is killed after its tool has written the first of two files. Only the worktree has the file. */
 export const halfDoneWorktree: Work = async (run) => {
   const { url } = run;
-  const [directory, marker] = [join(run.directory, 'repository'), join(run.directory, 'begun')];
+  const directory = join(run.directory, 'repository');
+  const marker = join(run.directory, 'begun');
   const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd: directory, encoding: 'utf8' });
   const tool = `if [ -e '${marker}' ]; then echo 2 >second; else echo 1 >first; pwd >'${marker}'; sleep 600; fi`;
   const flags = ['--worktree', '--types', 'change', '--setup', 'touch installed', '--check', 'test -e installed', '--exec', tool];

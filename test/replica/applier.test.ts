@@ -155,7 +155,8 @@ describe('node: applier', () => {
 
   it('stops at an index, and goes on from there with another state', () => {
     const bench = new Bench();
-    const [first, second] = [bench.entry('command', 1000), bench.entry('command', 1000)];
+    const first = bench.entry('command', 1000);
+    const second = bench.entry('command', 1000);
 
     bench.applier.stopAt(0);
     bench.applier.take([first]);

@@ -3,7 +3,9 @@ import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import { DiskRoom } from '../../src/replica/disk-room.ts';
 
-const [leader, second, third] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];
+const leader = nodeId('n1');
+const second = nodeId('n2');
+const third = nodeId('n3');
 const voters = [leader, second, third];
 
 /** Three voters, of which the first leads. */

@@ -6,7 +6,9 @@ import { emptyDisk, MemoryStore } from '../../src/storage/memory-store.ts';
 import { encodeFrame, type Frame } from '../../src/wire/frames.ts';
 import { surroundingsOf } from './support.ts';
 
-const [self, liar, honest] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];
+const self = nodeId('n1');
+const liar = nodeId('n2');
+const honest = nodeId('n3');
 const times = <T>(count: number, make: (i: number) => T): T[] => Array.from({ length: count }, (_, i) => make(i));
 const vote = { type: 'RequestVoteResponse', term: 1, preVote: false, voteGranted: true, commitIndex: 0, commitTerm: 0 } as const;
 const beat = { kind: 'taskBeat', task: taskId('none'), fence: 1, progress: undefined } as const;

@@ -117,7 +117,8 @@ describe('state: a batch', () => {
   it('has the results, events and keys of its commands one after the other @slow', async () => {
     const steps = fc.array(fc.record({ run: runs, by: oneOf(undefined, 'ci'), once: oneOf(undefined, 'x', 'y'), copies: oneOf(1, 2) }));
     const property = fc.property(steps, (all) => {
-      const [joined, single] = [prepared(), prepared()];
+      const joined = prepared();
+      const single = prepared();
       for (const { run, by, once } of all.flatMap((step) => Array.from({ length: step.copies }, () => step))) {
         const command = { ...batch(...run), idempotencyKeys: once && run.map((_, at) => `${once}/${at}`) };
         const result = joined.applyBy(by, command);

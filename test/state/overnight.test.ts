@@ -6,7 +6,8 @@ import { textsOf } from '../../src/tasks/handed-texts.ts';
 import { budgetWarnings } from '../../src/tasks/usage.ts';
 import { settings, work, WorkLog } from '../support/state/work-log.ts';
 
-const [hourMs, dayMs] = [3_600_000, 86_400_000];
+const hourMs = 3_600_000;
+const dayMs = 86_400_000;
 
 function succeed(log: WorkLog, id: string, fields?: Parameters<WorkLog['submit']>[1], usage?: Record<string, number>) {
   log.submit(id, fields);
@@ -226,7 +227,8 @@ describe('state: a reserved file name', () => {
     ['lib/{a,b}.ts', 'lib/b.ts', false],
   ] as const)
     it(`${one} ${isFree ? 'leaves room for' : 'conflicts with'} ${other}`, () => {
-      const [log, reversed] = [new WorkLog(), new WorkLog()];
+      const log = new WorkLog();
+      const reversed = new WorkLog();
 
       expect([reserve(log, 'a', one), reserve(log, 'b', other)]).to.deep.equal([true, isFree]);
       expect([reserve(reversed, 'a', other), reserve(reversed, 'b', one)]).to.deep.equal([true, isFree]);
@@ -250,7 +252,8 @@ describe('a schedule when clocks change', () => {
   ] as const)
     for (const day of ['2027-03-28T00:00+01:00', '2027-10-31T00:00+02:00'])
       it(`${cron} runs ${runs} times on ${day.slice(0, 10)}`, () => {
-        const [dates, from] = [new CronDates({ cron, tz: 'Europe/Berlin' }), Date.parse(day)];
+        const dates = new CronDates({ cron, tz: 'Europe/Berlin' });
+        const from = Date.parse(day);
         let count = 0;
 
         for (let ts = dates.after(from); ts !== undefined && ts < from + 22 * hourMs; ts = dates.after(ts)) count++;

@@ -253,7 +253,8 @@ describe('state: rules', () => {
     const users = Array.from({ length: 400 }, (_, i) => `user ${i}`);
     const chosen = () => users.map((user) => queueOf(log, { labels: { user } }));
     const keyed = () => users.slice(0, 20).map((key) => queueOf(log, { key }));
-    const [first, keys] = [chosen(), keyed()];
+    const first = chosen();
+    const keys = keyed();
 
     expect(first.filter((queue) => queue === 'new').length).to.be.within(75, 125);
     log.restore();

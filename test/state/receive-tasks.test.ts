@@ -29,7 +29,8 @@ describe('state: tasks that have arrived', () => {
     const log = new Log();
     log.must(registration({ concurrency: 2 }));
     for (const task of [t1, t2]) log.must(submission({ task }));
-    const [known, old] = [log.assign(t1), log.assign(t2)];
+    const known = log.assign(t1);
+    const old = log.assign(t2);
     log.must({ op: 'RequeueTasks', tasks: [{ task: t2, fence: old, wasSent: true }] });
 
     const refusal = log.refusal({

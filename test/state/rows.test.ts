@@ -65,7 +65,9 @@ describe('state: the rows of a batch', () => {
 
   it('come back without the wait in which they were cancelled', () => {
     const driver = new StateDriver(new SeededRandom(1), { maxTerminal: 1 });
-    const [{ state, kept }, task, agent] = [driver, taskId('b-1'), agentId('a1')];
+    const { state, kept } = driver;
+    const task = taskId('b-1');
+    const agent = agentId('a1');
     driver.send({ ...registrationOf(agent), capabilities: [stepsCapability] });
     const take = { op: 'TakeTask', task, agent, generation: state.index } as const;
     for (const command of [rows(0, 2), take]) driver.send(command);

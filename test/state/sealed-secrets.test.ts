@@ -185,7 +185,8 @@ describe('state: sealed secrets', () => {
     log.must(sealed());
     log.enact(approval({ version: 1, commit: text('c'), to: text('t') }, 'p'));
     log.must(handing(n1, 'p'));
-    const [first, second] = [splitting(n1), splitting(n2)];
+    const first = splitting(n1);
+    const second = splitting(n2);
     const splits = [first, second];
 
     log.must(first);

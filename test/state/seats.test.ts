@@ -66,7 +66,8 @@ describe('state: the seat of a group', () => {
   });
 
   it('goes to the heir that the leader names, unless the same entry loses that one too', () => {
-    const [named, lost] = [group(), group()];
+    const named = group();
+    const lost = group();
     const heirs = [{ agent: agentId('b2') }];
 
     named.lose(['p'], { heirs });

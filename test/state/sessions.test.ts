@@ -183,7 +183,9 @@ describe('tasks: sessions (Raft thesis 6.3)', () => {
 
   it('a session that hoards results ends before one that acknowledges them, although it was used later', () => {
     const log = new Log({ maxResults: 5 });
-    const [honest, hoarding, other] = [log.openSession('x'), log.openSession('y'), log.openSession('z')];
+    const honest = log.openSession('x');
+    const hoarding = log.openSession('y');
+    const other = log.openSession('z');
     for (let seq = 1; seq <= 4; seq++) log.applyIn(hoarding, seq, 0, put('k', ''));
     log.applyIn(honest, 1, 0, put('k', ''));
     log.later(2000);

@@ -26,7 +26,8 @@ describe('state: a session whose client skips numbers', () => {
     for (let i = 0; i < 100; i++) log.applyIn(session, 1e9 + i, 0, put);
     let visits = 0;
     for (const { results } of log.state.sessions) {
-      const [keys, remove] = [results.keys.bind(results), results.delete.bind(results)];
+      const keys = results.keys.bind(results);
+      const remove = results.delete.bind(results);
       results.keys = () => {
         visits += results.size;
         return keys();

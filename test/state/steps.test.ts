@@ -68,7 +68,8 @@ describe('state: steps', () => {
   });
 
   it('are limited for each task and for all, and leave the state with a success', () => {
-    const [log, small] = [new StepLog(), new StepLog(work('p'), { maxTaskText: 1000, maxTerminalText: 1000 })];
+    const log = new StepLog();
+    const small = new StepLog(work('p'), { maxTaskText: 1000, maxTerminalText: 1000 });
     for (let k = 0; k < 16; k++) log.must(log.step(`s${k}`, { value: large }));
 
     expect([log, small].map((each) => each.refusal(each.step('more', { value: large })))).to.deep.equal(['too_large', 'overloaded']);

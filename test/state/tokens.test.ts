@@ -334,7 +334,9 @@ describe('state: commands that tokens gave', () => {
 });
 
 describe('state: invitations', () => {
-  const [invitation, second, joinHash] = ['1'.repeat(64), '2'.repeat(64), '3'.repeat(64)];
+  const invitation = '1'.repeat(64);
+  const second = '2'.repeat(64);
+  const joinHash = '3'.repeat(64);
   const admission = {
     op: 'AdmitMachine',
     machine: 'desk',

@@ -117,7 +117,8 @@ describe('a task with long requirements', () => {
     const requires = Array.from({ length: 64 }, (_, k) => `${k}`.padEnd(128, 'r'));
     log.submit('t', { requires });
     const task = defined(log.state.tasks.record(taskId('t')), 'it was submitted');
-    let [changed, reads] = [task, 0];
+    let changed = task;
+    let reads = 0;
     const counted = new Proxy(requires, { get: (target, name) => (++reads > 0 ? Reflect.get(target, name) : undefined) });
 
     for (const extras of [{ losses: 2 }, { passedTo: { agent: 'a2' } }, undefined]) {

@@ -86,7 +86,8 @@ describe('storage: a check of a store in use', () => {
 
   it('writes again what only the disk has lost, while the cache of the system still has it', async function () {
     const folder = await mkdtemp(join(tmpdir(), 'quorate-disk-'));
-    const [disk, directory] = [join(folder, 'disk'), join(folder, 'store')];
+    const disk = join(folder, 'disk');
+    const directory = join(folder, 'store');
     await mkdir(directory);
     await writeFile(disk, Buffer.alloc(2 ** 24));
     const can = (command: string, ...options: string[]): boolean => spawnSync(command, options).status === 0;

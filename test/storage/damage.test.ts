@@ -254,7 +254,8 @@ describe('storage: damage to the files @slow', () => {
 describe('storage: other programs @slow', () => {
   it('may look into the database, even if LevelDB rewrites its files for them', async () => {
     const root = await mkdtemp(join(tmpdir(), 'quorate-'));
-    const [used, copy] = [join(root, 'used'), join(root, 'copy')];
+    const used = join(root, 'used');
+    const copy = join(root, 'copy');
     await fill(used);
     await cp(used, copy, { recursive: true });
     const before = await answer(copy);
@@ -280,7 +281,8 @@ describe('storage: a crash in the middle of a write @slow', () => {
   /** Returns the directory before and after one more write, the contents of each, and the file of LevelDB's log. */
   async function aroundOneWrite(): Promise<{ before: string; after: string; log: string; answers: readonly [unknown, unknown] }> {
     const live = join(root, 'live');
-    const [before, after] = [join(root, 'before'), join(root, 'after')];
+    const before = join(root, 'before');
+    const after = join(root, 'after');
     const { store } = await openLevelStore({ directory: live, identity });
     await append(store, 1, 20);
     await cp(live, before, { recursive: true });

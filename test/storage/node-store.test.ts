@@ -531,7 +531,8 @@ describe('storage: the store of a node @slow', function () {
   it('does not return to the vote of an interrupted repair after the node has run without its mount', async function () {
     await live();
     await damage();
-    const [store, volume] = [join(dataDir, 'store'), join(dataDir, 'volume')];
+    const store = join(dataDir, 'store');
+    const volume = join(dataDir, 'volume');
     await rename(store, volume);
     await mkdir(store);
     const mount = (): boolean => spawnSync('mount', ['--bind', volume, store]).status === 0;

@@ -102,7 +102,8 @@ describe('storage: the rescue of a damaged store @slow', function () {
   }
 
   it('loses no table when older files of the database are copied over it, and the only voter starts', async () => {
-    const [database, older] = [join(directory, 'db'), join(dataDir, 'older')];
+    const database = join(directory, 'db');
+    const older = join(dataDir, 'older');
     await fill();
     await cp(database, older, { recursive: true });
     const { store } = await open();

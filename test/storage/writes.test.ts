@@ -42,7 +42,8 @@ async function openNoting(disk = new VirtualDisk()): Promise<OpenedStore & { rea
 describe('storage: the cost of a write', () => {
   it('is one batch with one head, and one slot, for all that waited for the write before', async () => {
     const { store, engine } = await openNoting();
-    const [batches, slots] = [engine.batches.length, engine.slots];
+    const batches = engine.batches.length;
+    const slots = engine.slots;
 
     const vote = (key: number): Promise<void> =>
       settled((done) => store.saveVotes([{ key: Uint8Array.of(key), value: Uint8Array.of(1) }], done));

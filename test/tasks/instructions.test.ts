@@ -16,7 +16,8 @@ const task = (id: string, fields: Partial<TaskBody> = {}) => submissionOf(taskId
 
 describe('tasks: instructions', () => {
   it('are stored once for a batch, and reach the runners of its rows and of a single race', () => {
-    const [leader, raced] = [new BareLeader(), { ...instructions, race: ['a', 'b'] }];
+    const leader = new BareLeader();
+    const raced = { ...instructions, race: ['a', 'b'] };
     const { state } = leader;
 
     leader.apply(rowsLike(task('spring', raced), 0, 5));

@@ -10,7 +10,8 @@ import { withWholeJoins } from '../../src/tasks/whole-joins.ts';
 import { StepLog } from '../support/state/step-log.ts';
 import { work } from '../support/state/work-log.ts';
 
-const [c1, c2] = [taskId('c1'), taskId('c2')];
+const c1 = taskId('c1');
+const c2 = taskId('c2');
 const step = (name: string, fields: Partial<SavedStep> = {}): SavedStep => ({
   name,
   kind: 'spawn',

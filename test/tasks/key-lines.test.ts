@@ -14,7 +14,8 @@ const taskOf = (index: number, kinds: number, key = 'k'): StoredTask =>
 
 describe('the line of a key @slow', () => {
   it('offers the first ready task of the first 64 kinds, however tasks come and go', () => {
-    const [offered, ready] = [new Set<StoredTask>(), new Set<StoredTask>()];
+    const offered = new Set<StoredTask>();
+    const ready = new Set<StoredTask>();
     const lines = new KeyLines({ add: (task) => void offered.add(task), remove: (task) => void offered.delete(task) });
     const tasks = Array.from({ length: 180 }, (_, k) => taskOf(k, 90));
     const holder = taskOf(999, 1);

@@ -15,7 +15,8 @@ function roundOf(log: Log): { readonly assigned: number; readonly looks: number 
   const byType = new Map([[undefined, 1]]);
   const demand = new Map(names.map((name) => [agentId(name), { slots: 1, types: undefined, byType }]));
   const { registry, tasks } = log.state;
-  const [get, assignedTo] = [registry.get.bind(registry), tasks.assignedTo.bind(tasks)];
+  const get = registry.get.bind(registry);
+  const assignedTo = tasks.assignedTo.bind(tasks);
   registry.get = (id) => {
     looks++;
     return get(id);
@@ -113,7 +114,9 @@ describe('tasks: a round over many kinds of tasks and many agents @slow', () => 
 
   it('ends early, with the oldest tasks, if each of them needs a pool of all agents', () => {
     const log = new Log();
-    const [capabilities, types, agents] = [numbered('c', 8), numbered('y', 64), numbered('w', 600).map(agentId)];
+    const capabilities = numbered('c', 8);
+    const types = numbered('y', 64);
+    const agents = numbered('w', 600).map(agentId);
     for (const agent of agents) log.must(registration({ agent, capabilities }));
     for (const type of types)
       for (const need of capabilities) log.must(submission({ task: taskId(`${type}-${need}`), type, requires: [need] }));
@@ -129,7 +132,8 @@ describe('tasks: a round over many kinds of tasks and many agents @slow', () => 
 describe('tasks: a soft lease that has run out', () => {
   it('is wanted while a task with its key is pending, which is known without a walk along the line', () => {
     const log = new Log();
-    const [held, next] = [taskId('held'), taskId('next')];
+    const held = taskId('held');
+    const next = taskId('next');
     log.must(registration({ soft: true }));
     log.must(submission({ task: held, options: { key: 'k' } }));
     log.assign(held);

@@ -25,7 +25,8 @@ function keptBy(step: () => void): number {
 
 describe('tasks: memory of the queue @slow', () => {
   it('keeps nothing of tasks that come and go while no scheduler looks, as on a follower', () => {
-    const [queue, task] = [new PendingTasks(), taskOf('build')];
+    const queue = new PendingTasks();
+    const task = taskOf('build');
 
     const kept = keptBy(() => {
       queue.add([task], startTs);
@@ -37,7 +38,8 @@ describe('tasks: memory of the queue @slow', () => {
   });
 
   it('keeps nothing of assignments after hundreds of kinds of tasks were assigned', () => {
-    const [queue, task] = [new PendingTasks(), taskOf('build')];
+    const queue = new PendingTasks();
+    const task = taskOf('build');
     for (let i = 0; i < 300; i++) queue.onAssigned(taskOf(`type-${i}`));
 
     const kept = keptBy(() => queue.onAssigned(task));

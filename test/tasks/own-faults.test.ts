@@ -38,7 +38,8 @@ describe('tasks: a broken agent', () => {
 
   it("doesn't get a task's last attempt while another agent is busy, however long", () => {
     const leader = withAgents('broken', 'healthy');
-    const [task, long] = [leader.submit(), leader.submit()];
+    const task = leader.submit();
+    const long = leader.submit();
 
     pass(leader, hourMs, 5000, (each, agent) => (agent === 'broken' ? leader.fail(each) : undefined));
     leader.complete(long);
@@ -157,7 +158,8 @@ describe('tasks: a fleet that loses its tasks', () => {
 describe('tasks: a rest', () => {
   it('of unknown length doubles up to ten minutes, and costs no attempt', () => {
     const leader = withAgents('w');
-    const [task, times] = [leader.submit({ maxAttempts: 1 }), [] as number[]];
+    const task = leader.submit({ maxAttempts: 1 });
+    const times = [] as number[];
 
     pass(leader, 8 * hourMs, 5000, (each) => times.push(leader.ts) > 0 && rest(leader, each));
 
@@ -180,7 +182,8 @@ describe('tasks: a rest', () => {
     pass(leader, 1, 1, (task) => rest(leader, task, 5 * hourMs));
 
     leader.register('w', { resumes: leader.state.registry.get(agentId('w'))?.generation });
-    const [resumed, { items }] = [leader.choose(), waitingIn(leader.state, leader.ts)];
+    const resumed = leader.choose();
+    const { items } = waitingIn(leader.state, leader.ts);
     leader.register('w');
 
     expect(items).to.deep.equal([
@@ -210,7 +213,8 @@ describe('tasks: urgent work', () => {
     it(`lets an overtaken task start in place ${place} if agingMs is ${agingMs}`, () => {
       const leader = withAgents('w');
       leader.setQueue('default', { agingMs });
-      const [low, order] = [leader.submit(), [] as TaskId[]];
+      const low = leader.submit();
+      const order = [] as TaskId[];
       for (let i = 0; i < 100; i++) leader.submit({ priority: 2 });
 
       pass(leader, 101_000, 1000, (task) => order.push(task) > 0 && leader.complete(task));

@@ -9,7 +9,9 @@ import { type CommandOf, notYetKnown } from '../../src/state/commands.ts';
 import { reasonsOf } from '../../src/tasks/gates/explain.ts';
 import { textsOf } from '../../src/tasks/handed-texts.ts';
 
-const [fix, claude, codex] = [taskId('fix'), taskId('fix.claude'), taskId('fix.codex')];
+const fix = taskId('fix');
+const claude = taskId('fix.claude');
+const codex = taskId('fix.codex');
 const race = ['claude', 'codex'];
 const raced = (fields: Partial<Parameters<typeof job>[1]> = {}, id = fix) => job(id, { type: 'fix', race, maxAttempts: 1, ...fields });
 

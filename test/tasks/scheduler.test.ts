@@ -61,10 +61,8 @@ describe('tasks: scheduler', () => {
   it('tells the longest requirements apart by short keys, because V8 hashes long ones by their length', () => {
     const log = new Log();
     const shared = Array.from({ length: 63 }, (_, k) => `${k}`.padEnd(128, '"'));
-    const [one, other] = [
-      [...shared, '~1'],
-      [...shared, '~2'],
-    ];
+    const one = [...shared, '~1'];
+    const other = [...shared, '~2'];
     log.must(registration({ capabilities: one }));
     log.must(registration({ agent: a2, capabilities: other }));
     log.must(submission({ task: t1, requires: other }));

@@ -22,7 +22,8 @@ describe('transport: certificates', () => {
   });
 
   it('checks a certificate once, and still refuses it for another peer, or with a changed byte', async () => {
-    const [own, peer] = [await newIdentity(), await newIdentity()];
+    const own = await newIdentity();
+    const peer = await newIdentity();
     const certificates = LinkCertificates.of(own.privateKey);
     const raw = await certificateOf(peer);
     const forged = Buffer.from(raw.map((byte, at) => (at === raw.length - 1 ? byte ^ 1 : byte)));

@@ -7,7 +7,8 @@ import { verifyCommit } from '../../src/verify/index.ts';
 import { Electorate } from '../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
-const [commit, other] = ['c'.repeat(40), 'd'.repeat(40)];
+const commit = 'c'.repeat(40);
+const other = 'd'.repeat(40);
 // Spelled out, because certificates that exist depend on these bytes.
 const payloadOf = (hash: string, check = 'passed', repository = 'shop'): string =>
   `{"repository":"${repository}","commit":"${hash}","check":"${check}"}`;

@@ -65,7 +65,8 @@ describe('verify: an evidence file by the genesis alone', () => {
     const certificate = Buffer.from(before.approval(successionAction(before.configuration, configuration))).toString('base64');
     const links = [{ configuration: Buffer.from(encodeConfiguration(configuration)).toString('base64'), certificate }];
     const later = after.proposal();
-    const [first, second] = [after.ballot(4, later, [0]), after.ballot(4, later, [1])];
+    const first = after.ballot(4, later, [0]);
+    const second = after.ballot(4, later, [1]);
     const evidence: Evidence = { kind: 'double_ballot', proposal: later.id, member: 4, first, second };
     const file = JSON.stringify(evidenceDocument({ epoch: 1, evidence }, configuration));
     const reason = (known?: Parameters<typeof verifyEvidence>[2]) => {
@@ -83,7 +84,8 @@ describe('verify: an evidence file by the genesis alone', () => {
     const next = nextConfiguration({ hashes: nodeHashes, keyOf: publicKeyOf }, electorate.configuration, voters);
     const renewed = new Electorate(4, { configuration: defined(next, 'they have keys') });
     const later = renewed.proposal();
-    const [first, second] = [renewed.ballot(2, later, [0]), renewed.ballot(2, later, [1])];
+    const first = renewed.ballot(2, later, [0]);
+    const second = renewed.ballot(2, later, [1]);
     const evidence: Evidence = { kind: 'double_ballot', proposal: later.id, member: 2, first, second };
 
     expect(reasonOf(evidence, evidenceDocument({ epoch: 1, evidence }, renewed.configuration))).to.equal(undefined);

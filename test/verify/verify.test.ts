@@ -180,7 +180,8 @@ describe('verify: a certificate file by the genesis alone @slow', () => {
 
   it('says the same of each when many are checked, though it remembers signatures', () => {
     const verify = certificateVerifier(electorate.genesis);
-    const [right, wrong] = [fileOf(), fileOf(electorate.certificate({ signers: 2 }))];
+    const right = fileOf();
+    const wrong = fileOf(electorate.certificate({ signers: 2 }));
 
     for (const file of [right, wrong, right, wrong]) expect(verify(file)).to.deep.equal(verifyCertificate(file, electorate.genesis));
     expect(verify(right, { option: 'reject' })).to.deep.equal(verifyCertificate(right, electorate.genesis, { option: 'reject' }));

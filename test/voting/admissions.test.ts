@@ -12,7 +12,8 @@ import { proposalWith } from './lone-member.ts';
 const dayMs = 86_400_000;
 const { configuration } = new Electorate(4);
 const voters = configuration.members.map(({ nodeId }) => nodeId);
-const [renewal, eviction] = [changeTo(configuration, voters), changeTo(configuration, voters.slice(0, 3))];
+const renewal = changeTo(configuration, voters);
+const eviction = changeTo(configuration, voters.slice(0, 3));
 const nothing = payloadDigest(nodeHashes, '');
 /** Eight such proposals fill a proposer's room, and 250 of their certificates a node's. */
 const bulk = Array.from({ length: 1000 }, (_, i) => ({ subject: `${i}`.padEnd(256, 'x'), payloadDigest: nothing }));

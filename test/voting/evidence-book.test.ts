@@ -25,7 +25,8 @@ describe('node: what is kept of liars', () => {
       return { kind: 'equivocation_mac', proposal, member: 2, before, after, why: 'a vote changed' };
     });
     const proposal = electorate.proposal();
-    const [first, second] = [electorate.ballot(2, proposal, [0]), electorate.ballot(2, proposal, [1])];
+    const first = electorate.ballot(2, proposal, [0]);
+    const second = electorate.ballot(2, proposal, [1]);
 
     for (const lie of lies) book.add(lie);
     book.add({ kind: 'double_ballot', proposal: proposal.id, member: 2, first, second });

@@ -37,7 +37,8 @@ describe("node: the votes' journal", () => {
     const write = fc.record({ changes: fc.array(changes, { maxLength: 6 }), restarts: fc.boolean() });
     await fc.assert(
       fc.property(fc.array(write, { maxLength: 30 }), (writes) => {
-        const [expected, store] = [new Records(), new Records()];
+        const expected = new Records();
+        const store = new Records();
         let journal = new Journal([], isShortLived);
 
         for (const each of writes) {

@@ -10,7 +10,8 @@ import { digestOfBytes, electorate, itemsFor, LoneMember, nodeOf, records } from
 describe('votes: a policy that names the expected voters', () => {
   const { configuration } = new Electorate(4);
   const founders = configuration.members.map(({ nodeId }) => nodeId);
-  const [expected, others] = [newcomers.slice(0, 1), newcomers.slice(1)];
+  const expected = newcomers.slice(0, 1);
+  const others = newcomers.slice(1);
 
   function voteOn(voters: readonly NodeId[]) {
     const network = new VoteNetwork(4, { autoApprove: expected.map((node) => `voter:${node}`) });

@@ -287,7 +287,8 @@ const open = (n: number, minSupport: number, proposer = 1) => {
 
 describe('byzantine: what an epoch left undecided', () => {
   it('is put to the next members by the same node on the same terms', () => {
-    const [before, after] = [among(4, 0), { ...among(5, 1), members: among(5, 1).members.toReversed() }];
+    const before = among(4, 0);
+    const after = { ...among(5, 1), members: among(5, 1).members.toReversed() };
 
     const next = renewed(open(4, 3), before, after);
 

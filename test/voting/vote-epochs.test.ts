@@ -239,7 +239,8 @@ describe('node: votes from one epoch to the next', () => {
 describe('node: changes of the members that are voted on', () => {
   it('a member approves one in an epoch; another only once that has failed', () => {
     const network = new VoteNetwork(4);
-    const [first, second] = [network.begin(0, asked(adding(5))), network.begin(1, asked(adding(6)))];
+    const first = network.begin(0, asked(adding(5)));
+    const second = network.begin(1, asked(adding(6)));
     network.castAll([0], first, 'approve');
 
     const both = network.cast(0, second, 'approve');
@@ -256,7 +257,8 @@ describe('node: changes of the members that are voted on', () => {
 
   it('a member whose files were put back from a copy approves no second one, once others have told it of the first', () => {
     const network = new VoteNetwork(4);
-    const [first, second] = [network.begin(0, asked(adding(5))), network.begin(1, asked(adding(6)))];
+    const first = network.begin(0, asked(adding(5)));
+    const second = network.begin(1, asked(adding(6)));
     const copy = network.node(3).disk.records();
     network.castAll([3], first, 'approve');
 
@@ -367,7 +369,8 @@ describe('node: changes of the members that are voted on', () => {
 
   it('two votes on one change are both approved: leaders that follow each other may both have asked', () => {
     const network = new VoteNetwork(4, { autoApprove: ['membership'] });
-    const [one, two] = [network.open(0, asked(adding(5))), network.open(1, asked(adding(5)))];
+    const one = network.open(0, asked(adding(5)));
+    const two = network.open(1, asked(adding(5)));
     network.settle();
     network.pass(100);
 

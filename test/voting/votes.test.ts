@@ -223,7 +223,8 @@ describe('node: what a member asks of its node', () => {
   it('opens one vote for a request that is sent again under the same key, and refuses another under it', () => {
     const network = new VoteNetwork(4);
 
-    const [first, atOnce] = [network.open(0, { subject: 'web' }, 'key'), network.open(0, { subject: 'web' }, 'key')];
+    const first = network.open(0, { subject: 'web' }, 'key');
+    const atOnce = network.open(0, { subject: 'web' }, 'key');
     const other = network.open(0, { subject: 'other' }, 'other key');
     network.settle();
     const repeated = network.open(0, { subject: 'web' }, 'key');
@@ -263,7 +264,8 @@ describe('node: what a member asks of its node', () => {
     network.settle();
     const restarted = network.open(0, { subject: 'web' }, 'key');
     network.enter([4]);
-    const [later, conflict] = [network.open(0, { subject: 'web' }, 'key'), network.open(0, { subject: 'db' }, 'key')];
+    const later = network.open(0, { subject: 'web' }, 'key');
+    const conflict = network.open(0, { subject: 'db' }, 'key');
     network.settle();
 
     expect([restarted.value, later.value]).to.deep.equal([first.value, first.value]);

@@ -9,7 +9,8 @@ import { a1, Log, registration, submission, t1, taskIn } from '../support/state/
 const blockOf = (records: readonly HistoryRecord[]): Uint8Array => encodeBlock({ from: 0, to: 1000, firstTs: 1, lastTs: 2, records });
 
 function endsOfRun(titleOf: (at: number) => string | undefined): readonly HistoryRecord[] {
-  const [log, ids] = [new Log(), Array.from({ length: 100 }, (_, at) => taskId(`t${at}`))];
+  const log = new Log();
+  const ids = Array.from({ length: 100 }, (_, at) => taskId(`t${at}`));
   log.must(registration({ concurrency: 100 }));
   log.must({
     op: 'Batch',

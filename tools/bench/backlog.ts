@@ -21,7 +21,8 @@ export interface BacklogFigures {
   readonly restartedMB: number;
 }
 
-const [bulk, payloadBytes] = [500, 256];
+const bulk = 500;
+const payloadBytes = 256;
 /** Time for a snapshot to end before the memory is read. */
 const settleMs = 10_000;
 

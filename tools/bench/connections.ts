@@ -44,7 +44,8 @@ const beginHttp: Begin = async (socket, host) => {
 /** A client's frame of up to 125 bytes, with a mask of zeros (RFC 6455 §5.2). */
 const frameOf = (opcode: number, payload: Uint8Array = new Uint8Array()): Buffer =>
   Buffer.concat([Uint8Array.of(0x80 | opcode, 0x80 | payload.length, 0, 0, 0, 0), payload]);
-const [binary, pong] = [0x2, 0xa];
+const binary = 0x2;
+const pong = 0xa;
 
 const beginStream: Begin = async (socket, host) => {
   const offer = `connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\nsec-websocket-key: ${'A'.repeat(22)}==`;

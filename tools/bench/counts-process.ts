@@ -15,7 +15,8 @@ export type CountsOrder = { readonly become: Role } | { readonly start: keyof ty
 type Run = (count: number) => Promise<unknown>;
 
 const text = 'x'.repeat(256);
-const [keys, slots] = [10_000, 50];
+const keys = 10_000;
+const slots = 50;
 
 /** Clients are loaded late, so that a node has nothing in its heap but the executable. */
 async function become(role: Role): Promise<Run> {

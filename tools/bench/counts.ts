@@ -121,7 +121,8 @@ export async function countLoad(name: LoadName, flags: CountsFlags, context: Pic
     await run(warmUp);
     const before = await metrics();
     await ask({ start: 'use' });
-    const [uses, after] = [await measure(), await metrics()];
+    const uses = await measure();
+    const after = await metrics();
     await ask({ start: 'calls' });
     // That has stalled the nodes, which then watch each other more closely for some seconds.
     if (load.unit === 'second') await run(warmUp).then(() => ask('read'));

@@ -31,7 +31,8 @@ export function checkPeer(peer: keyof typeof packages, peers: string): void {
 export const withRestate = <T>(peers: string, measure: Measure<T>): Promise<T> =>
   withServers('SIGKILL', async (cwd, servers) => {
     const program = join(peers, `node_modules/@restatedev/restate-server-${process.platform}-${process.arch}/bin/restate-server`);
-    const [nodes, workerPort] = [[0, 1, 2], await freeRange(10)];
+    const nodes = [0, 1, 2];
+    const workerPort = await freeRange(10);
     const offsets = { fabric: 1, admin: 4, ingress: 7 };
     const at = (role: keyof typeof offsets, node: number): string => `127.0.0.1:${workerPort + offsets[role] + node}`;
     for (const node of nodes) {

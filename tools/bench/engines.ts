@@ -33,7 +33,9 @@ export function addEnginesBench(bench: Command, context: Context, isJson: () => 
       for (const [engine, rounds] of await benchEngines(flags, context)) {
         const medianOf = (field: keyof EngineRate): number => median(rounds.map((round) => round[field]));
         const rates = rounds.map((round) => round.jobsPerSecond);
-        const [jobsPerSecond, p99Ms, aloneMs] = [median(rates), medianOf('p99Ms'), medianOf('aloneMs')];
+        const jobsPerSecond = median(rates);
+        const p99Ms = medianOf('p99Ms');
+        const aloneMs = medianOf('aloneMs');
         const text = `${engine.padEnd(8)} ${jobsPerSecond} jobs/s (${rates.join(', ')}), ${p99Ms} ms at p99; a lone job takes ${aloneMs} ms`;
         context.out(`${isJson() ? JSON.stringify({ bench: 'engines', engine, jobsPerSecond, rates, p99Ms, aloneMs }) : text}\n`);
       }

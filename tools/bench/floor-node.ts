@@ -90,8 +90,10 @@ interface Service {
 function createService(): Service {
   const links = followers.map((port) => {
     const link = parts.connect(Number(port));
-    /** Called with the next answers, in the order of the frames. */
-    const [saved, heard]: [(() => void)[], (() => void)[]] = [[], []];
+    // Called with the next answers, in the order of the frames.
+    const saved: (() => void)[] = [];
+    const heard: (() => void)[] = [];
+
     readFrames(link, (answer) => (answer.length === 0 ? heard : saved).shift()?.());
     return { send: frameSender(link), saved, heard };
   });

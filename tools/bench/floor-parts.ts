@@ -51,7 +51,8 @@ const ciphers = 'TLS_AES_128_GCM_SHA256';
 export async function withPackages(save: Save, directory: string): Promise<FloorParts> {
   const db = await openLevel(directory, { createIfMissing: true });
   const values = new Map<string, string>();
-  let [index, chain] = [0, Buffer.alloc(32)];
+  let index = 0;
+  let chain = Buffer.alloc(32);
   return {
     listen: (serve) => tls.createServer({ ciphers, pskCallback: () => psk }, (socket) => serve(socket.setNoDelay())),
     connect: (port) =>

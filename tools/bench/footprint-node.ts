@@ -11,8 +11,11 @@ import { libp2pSettings, type Stream, toMultiaddr } from '../../src/transport/li
  * the first of three HTTP ports and three peer ports, and this process's number from 0.
  */
 const [directory = '', firstPort, number] = process.argv.slice(2);
-const [httpPort, peerPort, self] = [Number(firstPort), Number(firstPort) + 3, Number(number)];
-const [host, protocol] = ['127.0.0.1', '/bare/1'];
+const httpPort = Number(firstPort);
+const peerPort = Number(firstPort) + 3;
+const self = Number(number);
+const host = '127.0.0.1';
+const protocol = '/bare/1';
 
 type Writes = readonly (readonly [key: string, value: string])[];
 

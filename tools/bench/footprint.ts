@@ -15,7 +15,10 @@ import { initCluster } from '../../daemon/node/genesis.ts';
 import { createClient } from '../../src/client/client.ts';
 import { metricsAt } from './metrics.ts';
 
-const [nodes, writes, keys, inFlight] = [3, 200_000, 100_000, 256];
+const nodes = 3;
+const writes = 200_000;
+const keys = 100_000;
+const inFlight = 256;
 /** After a start, code is still compiled and memory freed. */
 const settleSeconds = 100;
 const idleSeconds = 10;

@@ -30,7 +30,9 @@ export const benchedId = (number: number): string => `customer-${number}`;
 
 /** A task as `apply` ends it. */
 function endedAs(end: 'succeeded' | 'dead'): StoredTask {
-  const [state, task, agent] = [new ClusterState(), taskId('model'), agentId('worker-1')];
+  const state = new ClusterState();
+  const task = taskId('model');
+  const agent = agentId('worker-1');
   const held = { task, fence: fenceOf(3, 0) };
   const commands: readonly Command[] = [
     registrationOf(agent),
@@ -54,12 +56,16 @@ export async function fillHistory(
   { run, flush, failEvery, days, valueBytes }: HistoryShape,
 ): Promise<void> {
   const { genesis, nodeId } = await readNode(dataDir);
-  const [state, drafts, nowTs] = [new ClusterState(), new Drafts(usualHistoryLimits), Date.now()];
-  const [success, failure] = [endedAs('succeeded'), endedAs('dead')];
+  const state = new ClusterState();
+  const drafts = new Drafts(usualHistoryLimits);
+  const nowTs = Date.now();
+  const success = endedAs('succeeded');
+  const failure = endedAs('dead');
   const payload = JSON.stringify('x'.repeat(valueBytes));
   let model = success;
   const recordOf = (number: number): HistoryRecord => {
-    const [place, id] = [number % run, taskId(benchedId(number))];
+    const place = number % run;
+    const id = taskId(benchedId(number));
     const ts = Math.round(nowTs - days * dayMs * (1 - (number - place) / tasks));
     const timed = (task: StoredTask): StoredTask =>
       task.with({ createdTs: ts - 900, notBeforeTs: ts - 900, assignedTs: ts - 500, endedTs: ts });

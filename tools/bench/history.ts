@@ -23,7 +23,9 @@ interface HistoryFlags extends HistoryShape {
   readonly rounds: number;
 }
 
-const [starts, lookups, pages] = [3, 1000, 9];
+const starts = 3;
+const lookups = 1000;
+const pages = 9;
 
 export function addHistoryBench(bench: Command, context: Context, isJson: () => boolean): void {
   const print = (figures: object, text: string): void =>
@@ -79,7 +81,8 @@ async function measureReads(tasks: number, shape: HistoryShape, { executable, in
   const stop = async (): Promise<unknown> => node?.kill('SIGKILL') === true && (await exitOf(node));
   const { directory, remove } = benchFolder(() => void stop());
   const port = await freeRange(2);
-  const [url, dataDir] = [`http://127.0.0.1:${port}`, join(directory, 'node-1')];
+  const url = `http://127.0.0.1:${port}`;
+  const dataDir = join(directory, 'node-1');
   const start = async (): Promise<void> => {
     const args = [
       executable,
@@ -101,13 +104,16 @@ async function measureReads(tasks: number, shape: HistoryShape, { executable, in
   try {
     await initCluster({ nodes: 1, directory, httpPort: port, peerPort: port + 1 });
     await fillHistory(dataDir, tasks, shape);
-    const [startsMs, firstsMs, pagesMs]: [number[], number[], number[]] = [[], [], []];
+    const startsMs: number[] = [];
+    const firstsMs: number[] = [];
+    const pagesMs: number[] = [];
     while (startsMs.length < starts) {
       await stop();
       startsMs.push(await timed(start));
       firstsMs.push(await timed(anyTask));
     }
-    const [idleMB, byId] = [residentMB(), new Latencies()];
+    const idleMB = residentMB();
+    const byId = new Latencies();
     while (byId.count < lookups) byId.record(await timed(anyTask));
     while (pagesMs.length < pages) pagesMs.push(await timed(failed));
     return {

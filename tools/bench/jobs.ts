@@ -47,7 +47,8 @@ export async function benchJobs(
         measured.push({ bench: 'jobs', queue, slots, load, ...rate });
         const same = measured.filter((one) => one.queue === queue && one.slots === slots && one.load === load);
         if (same.length < flags.rounds) continue;
-        const [took, waited] = [mediansOf(same.map((one) => one.took)), mediansOf(same.map((one) => one.waited))];
+        const took = mediansOf(same.map((one) => one.took));
+        const waited = mediansOf(same.map((one) => one.waited));
         report({ bench: 'jobs', queue, slots, load, jobsPerSecond: median(same.map((one) => one.jobsPerSecond)), took, waited });
       }
   }

@@ -11,7 +11,8 @@ type Meter = () => Promise<() => Promise<Tally>>;
 const use: Meter = async () => {
   const collections = new GCProfiler();
   collections.start();
-  const [heapBefore, cpuBefore] = [getHeapStatistics().used_heap_size, process.cpuUsage()];
+  const heapBefore = getHeapStatistics().used_heap_size;
+  const cpuBefore = process.cpuUsage();
   return async () => {
     const { user, system } = process.cpuUsage(cpuBefore);
     let bytes = getHeapStatistics().used_heap_size - heapBefore;

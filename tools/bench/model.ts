@@ -36,7 +36,10 @@ export function addModelBench(bench: Command, context: Context, isJson: () => bo
 
 /** The time from the first request to the last answer, as the model's server sees it. */
 function timeRows({ slots, rows, nodes }: ModelBenchFlags, { executable, interrupt: signal }: Context): Promise<number> {
-  let [firstMs, lastMs, open, mostOpen] = [Infinity, 0, 0, 0];
+  let firstMs = Infinity;
+  let lastMs = 0;
+  let open = 0;
+  let mostOpen = 0;
   const model = new ScriptedModel(async () => {
     firstMs = Math.min(firstMs, performance.now());
     mostOpen = Math.max(mostOpen, ++open);
@@ -46,7 +49,8 @@ function timeRows({ slots, rows, nodes }: ModelBenchFlags, { executable, interru
     return { content: '{"score":3,"why":"It has much debt."}' };
   });
   return withOwnCluster(executable, nodes, async (endpoints, { directory }) => {
-    const [quorate, file] = [[executable, '--endpoints', endpoints.join()], join(directory, 'firms.csv')];
+    const quorate = [executable, '--endpoints', endpoints.join()];
+    const file = join(directory, 'firms.csv');
     await writeFile(file, `name,city\n${Array.from({ length: rows }, (_, at) => `Firm ${at},Oslo\n`).join('')}`);
     const run = `agent run --model bench --base-url ${await model.start()} --concurrency ${slots} --price in=0.15,out=0.6`;
     const worker = spawn(process.execPath, [...quorate, ...run.split(' ')], { stdio: 'ignore' });

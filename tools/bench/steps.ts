@@ -24,10 +24,14 @@ export interface StepsFigures {
   readonly sleepersAfterRestart: number;
 }
 
-const [handlers, inFlight, stepsPerTask] = [50, 64, 10];
+const handlers = 50;
+const inFlight = 64;
+const stepsPerTask = 10;
 const value = 'v'.repeat(256);
-/** Time for snapshots and the compiler to end before an idle node is measured, and the time of that measurement. */
-const [settleMs, idleMs] = [15_000, 15_000];
+/** The time for snapshots and the compiler to end before an idle node is measured. */
+const settleMs = 15_000;
+/** The time of that measurement. */
+const idleMs = 15_000;
 
 /** Measures steps beside plain tasks in alternation, and then the cost of sleeping tasks. */
 export function benchSteps({ steps, sleepers, rounds }: StepsFlags, { executable, interrupt }: Context): Promise<StepsFigures> {

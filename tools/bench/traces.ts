@@ -31,7 +31,8 @@ export async function benchTraces(flags: TracesFlags, context: Context, report: 
   const collector = createServer((request, response) => request.resume().on('end', () => flags.hang || response.end('{}')));
   const port = await freeRange(1);
   await once(collector.listen(port, '127.0.0.1'), 'listening');
-  const [costs, cpuCosts]: [number[], number[]] = [[], []];
+  const costs: number[] = [];
+  const cpuCosts: number[] = [];
   try {
     for (let round = 1; round <= flags.rounds; round++) {
       const run = async (isTraced: boolean): Promise<Figures> => {
@@ -42,7 +43,8 @@ export async function benchTraces(flags: TracesFlags, context: Context, report: 
         return figures;
       };
       const isTracedFirst = round % 2 === 0;
-      const [first, second] = [await run(isTracedFirst), await run(!isTracedFirst)];
+      const first = await run(isTracedFirst);
+      const second = await run(!isTracedFirst);
       const [traced, plain] = isTracedFirst ? [first, second] : [second, first];
       costs.push(1 - traced.tasksPerSecond / plain.tasksPerSecond);
       cpuCosts.push(traced.nodeMicros / plain.nodeMicros - 1);
@@ -51,7 +53,9 @@ export async function benchTraces(flags: TracesFlags, context: Context, report: 
     collector.closeAllConnections();
     collector.close();
   }
-  const [costPercent, cpuPercent, rounds] = [percent(median(costs)), percent(median(cpuCosts)), costs.map(percent)];
+  const costPercent = percent(median(costs));
+  const cpuPercent = percent(median(cpuCosts));
+  const rounds = costs.map(percent);
   const text = `at the median, traces cost ${costPercent} % of the throughput (${rounds.join(', ')}) and ${cpuPercent} % more processor time`;
   report({ bench: 'traces', costPercent, rounds, cpuPercent }, text);
 }

@@ -52,7 +52,9 @@ function* firms(rows: number): Generator<(string | number)[]> {
 
 /** One node, and a worker that answers at once. */
 async function benchWorkbook(rows: number, folder: string, context: Context) {
-  const [input, output, log] = [join(folder, 'in.xlsx'), join(folder, 'out.xlsx'), join(folder, 'log')];
+  const input = join(folder, 'in.xlsx');
+  const output = join(folder, 'out.xlsx');
+  const log = join(folder, 'log');
   const { writeXlsxStream } = await import('hucre/xlsx');
   // With shared strings, as Excel saves them. They are the part that stays in memory.
   await writeFile(input, writeXlsxStream(firms(rows), { name: 'Firms', columns, inlineStrings: false }));
@@ -83,7 +85,8 @@ async function benchWorkbook(rows: number, folder: string, context: Context) {
 const peakReport = `data:text/javascript,process.on('exit',()=>console.error('peak',process.resourceUsage().maxRSS))`;
 
 async function measured(args: readonly string[], output: string): Promise<{ readonly seconds: number; readonly peakMb: number }> {
-  const [file, startMs] = [await open(output, 'w'), performance.now()];
+  const file = await open(output, 'w');
+  const startMs = performance.now();
   // Through a shell, because on Linux a process inherits the peak of the process from which it was forked.
   const child = spawn('sh', ['-c', '"$@"; exit $?', 'sh', process.execPath, '--import', peakReport, ...args], {
     stdio: ['ignore', file.fd, 'pipe'],

@@ -48,7 +48,8 @@ async function cutsAndKills(arena: Arena): Promise<string> {
 }
 
 async function clockJump(arena: Arena): Promise<string> {
-  const [node, offsetMs] = [anyNode(arena), pick(arena, [-1, 1]) * pick(arena, [2000, 60_000, 3_600_000, 365 * 86_400_000])];
+  const node = anyNode(arena);
+  const offsetMs = pick(arena, [-1, 1]) * pick(arena, [2000, 60_000, 3_600_000, 365 * 86_400_000]);
   await probe(arena, node, offsetMs);
   await arena.hold();
   await probe(arena, node, 0);
@@ -97,7 +98,8 @@ async function attack(arena: Arena): Promise<string> {
 
 /** The cluster goes on with nodes of both releases. */
 async function otherRelease(arena: Arena): Promise<string> {
-  const [node, isLater] = [otherNode(arena), arena.below(3) > 0];
+  const node = otherNode(arena);
+  const isLater = arena.below(3) > 0;
   await arena.cluster.restart(node, isLater ? arena.executable : arena.earlier);
   return `node ${node} gets ${isLater ? 'the later release' : 'this release'}`;
 }

@@ -6,7 +6,9 @@ import { codeOf } from '../../src/core/errors.ts';
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../src/index.ts';
 import { json, posting } from '../../test/support/polling.ts';
 
-const [counters, flows, workers] = [4, 2, 3];
+const counters = 4;
+const flows = 2;
+const workers = 3;
 /** The steps of a flow, each with those that it runs after. */
 const diamond = { a: [], b: ['a'], c: ['a'], d: ['b', 'c'] } as const;
 /** A little less than the flows would spend, so that the budget closes its gate in every period. */
@@ -41,7 +43,8 @@ export class Load {
   }
 
   async start(): Promise<void> {
-    const [loops, client] = [this.#loops, this.#client()];
+    const loops = this.#loops;
+    const client = this.#client();
     await client.queues.set('flows', {
       budget,
       task: { leaseMs: 4000, maxAttempts: 50, backoff: { baseMs: 100, factor: 2, maxMs: 2000 } },
@@ -76,7 +79,8 @@ export class Load {
   /** Each write names the version of the one before. So one that was lost, or applied twice, fails the next. */
   #count(key: string): Promise<void> {
     const client = this.#client();
-    let [count, ifVersion] = [0, 0];
+    let count = 0;
+    let ifVersion = 0;
     return this.#loops.repeat(100, async () => {
       const sentMs = performance.now();
       try {

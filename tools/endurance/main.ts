@@ -34,7 +34,8 @@ const print = (text: string): void => {
 
 /** Prints the latency of writes, and the memory of the node that is never restarted. */
 async function measure(arena: Arena, load: Load): Promise<void> {
-  const [latencies, before] = [new Latencies(), { ...load.counts }];
+  const latencies = new Latencies();
+  const before = { ...load.counts };
   load.onWritten = (ms) => latencies.record(ms);
   await arena.wait(calmMs);
   load.onWritten = () => {};
@@ -99,7 +100,8 @@ try {
   process.env['NODE_OPTIONS'] = `--import ${new URL('probe.js', import.meta.url).href}`;
   const plan = { executable: earlier, interrupt: interrupt.signal, nodes: 5, startFlags };
   const { counts, violations, directory } = await withChaosCluster(plan, async (cluster, endpoints) => {
-    const [random, load] = [new SeededRandom(seed), new Load(endpoints)];
+    const random = new SeededRandom(seed);
+    const load = new Load(endpoints);
     const stage = stageOf(cluster, endpoints, { executable: later, interrupt: interrupt.signal, seconds: 8 });
     try {
       await endure({ ...stage, earlier, endpoints, below: (bound) => random.below(bound) }, load);

@@ -178,7 +178,8 @@ class Runner {
     for (const [file, tests] of loaded)
       for (const [place, test] of tests.entries()) {
         counted.currentTestId = String(records.length);
-        const [name, startMs] = [test.fullTitle(), processorMs()];
+        const name = test.fullTitle();
+        const startMs = processorMs();
         const error = await errorOf(test, 60_000);
         if (error !== undefined) throw new Error(`"${name}" fails without a bug: ${inspect(error)}`);
         records.push({ file, place, name, ms: processorMs() - startMs, failedIn: 0 });

@@ -83,7 +83,8 @@ export async function changeRows(path: string, choice: object = {}): Promise<num
   const answers: ChangedRows[] = [];
   do answers.push(await change<ChangedRows>('POST', path, { ...choice, cursor: answers.at(-1)?.cursor }));
   while (answers.at(-1)?.cursor !== undefined);
-  const [changed, refused] = [answers.reduce((sum, each) => sum + each.changed, 0), answers.flatMap((each) => each.refused)];
+  const changed = answers.reduce((sum, each) => sum + each.changed, 0);
+  const refused = answers.flatMap((each) => each.refused);
   if (refused.length > 0)
     throw new Refusal(409, `Done for ${counted(changed, 'row')}, but not for ${number(refused.length)}: ${refused[0]?.detail}`);
   return changed;

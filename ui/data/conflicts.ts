@@ -30,7 +30,8 @@ export function footprintOf(patch: string): Footprint {
     if (file === undefined || piece === '') continue;
     // The lengths of abbreviated hashes differ between clones.
     const [, before, after] = /\nindex (\w{7})\w*\.\.(\w{7})/.exec(piece) ?? [];
-    const [oldPath = '', newPath = ''] = [file.oldFileName?.slice(2), file.newFileName?.slice(2)];
+    const oldPath = file.oldFileName?.slice(2) ?? '';
+    const newPath = file.newFileName?.slice(2) ?? '';
     const isNew = file.isCreate === true || file.isCopy === true;
     const isWhole = isNew || file.isBinary === true;
     const seams = isWhole || file.isDelete ? [] : file.hunks.flatMap(seamsOf);
@@ -50,11 +51,14 @@ function seamsOf({ oldStart, lines }: StructuredPatchHunk) {
   const old: string[] = [];
   const edits: { readonly from: number; to: number; text: string }[] = [];
   for (const line of lines.filter((each) => !each.startsWith('\\'))) {
-    const [from, last] = [old.length, edits.at(-1)];
+    const from = old.length;
+    const last = edits.at(-1);
     if (!line.startsWith('+')) old.push(line.slice(1));
     if (!/^[+-]/.test(line)) continue;
-    if (last?.to === from) [last.to, last.text] = [old.length, `${last.text}\n${line}`];
-    else edits.push({ from, to: old.length, text: line });
+    if (last?.to === from) {
+      last.to = old.length;
+      last.text = `${last.text}\n${line}`;
+    } else edits.push({ from, to: old.length, text: line });
   }
   return edits.flatMap(({ from, to, text }) =>
     Array.from({ length: to - from + 1 }, (_, step) => from + step).map((at) => ({

@@ -34,7 +34,8 @@ const withoutPrefix = (name = ''): string => name.replace(/^[ab]\//, '');
 
 function fileOf(file: StructuredPatch): FileDiff {
   const { isCreate, isDelete, isRename, isCopy, isBinary, oldMode, newMode } = file;
-  const [oldName, newName] = [withoutPrefix(file.oldFileName), withoutPrefix(file.newFileName)];
+  const oldName = withoutPrefix(file.oldFileName);
+  const newName = withoutPrefix(file.newFileName);
   const lines = file.hunks.flatMap(linesOf);
   const remarks = [
     isCreate && 'new',
@@ -54,7 +55,8 @@ function fileOf(file: StructuredPatch): FileDiff {
 }
 
 function linesOf({ oldStart, newStart, lines }: StructuredPatchHunk): readonly DiffLine[] {
-  let [before, after] = [oldStart, newStart];
+  let before = oldStart;
+  let after = newStart;
   const numbered = lines.map((line): DiffLine => {
     const text = line.slice(1);
     if (line.startsWith('+')) return { is: 'added', text, after: after++ };

@@ -18,8 +18,10 @@ export interface Occasions<T> {
   readonly gapMs?: number;
 }
 
-/** A read that took long is repeated less often, so that a page never keeps a node busy. */
-const [restFactor, usualRestMs, minRestFactor] = [20, 3000, 4];
+// A read that took long is repeated less often, so that a page never keeps a node busy.
+const restFactor = 20;
+const usualRestMs = 3000;
+const minRestFactor = 4;
 /** While news keep coming, each read adds a step to the gap before the next one, up to a limit. */
 const gapStepMs = 250;
 const steadyGapMs = 2000;

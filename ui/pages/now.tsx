@@ -87,7 +87,8 @@ function Working() {
   const read = useReading(held);
   const page = useReading(agents).data;
   const all = useReading(queues).data;
-  const [count, pending] = [countIn(all, heldStates), countIn(all, ['pending'])];
+  const count = countIn(all, heldStates);
+  const pending = countIn(all, ['pending']);
   const up = page?.items.filter((agent) => agent.status !== 'down') ?? [];
   const more = page?.cursor === undefined ? '' : 'at least ';
   const aside = (

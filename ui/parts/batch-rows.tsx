@@ -25,8 +25,10 @@ type Row = Rows['items'][number];
 const pageSize = 64;
 /** The columns of the input that stand before the answers. The others follow them, so that the answers are in sight. */
 const leadingColumns = 2;
-/** Limits of the table: the columns of the input or of the answers, and the characters of a cell. */
-const [maxColumns, maxCellLength] = [50, 200];
+/** Limit of the columns of the input, and of the answers. */
+const maxColumns = 50;
+/** Limit of the characters of a cell. */
+const maxCellLength = 200;
 
 /** The rows of a batch, with their search and their downloads. */
 export function BatchRows({ batch }: { readonly batch: Batch }) {

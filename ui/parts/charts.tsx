@@ -10,7 +10,8 @@ interface Point {
   readonly value: number;
 }
 
-const [minPoints, points] = [20, 60];
+const minPoints = 20;
+const points = 60;
 
 const minutes = new Reading(() => get<z.infer<typeof allQueueStatsAnswer>>('/v1/queue-stats', { limit: 1000 }), {
   on: ['task'],
@@ -27,7 +28,8 @@ const latencies = new Reading(
     const metrics = await (await send('/metrics')).text();
     const valueOf = (part: string): number =>
       Number(new RegExp(`^quorate_storage_fsync_duration_seconds_${part}\\S* (\\S+)`, 'm').exec(metrics)?.[1] ?? 0);
-    const [sum, count] = [valueOf('sum'), valueOf('count')];
+    const sum = valueOf('sum');
+    const count = valueOf('count');
     if (count > before.count && sum > before.sum)
       samples = [...samples, { atMs: Date.now(), value: (1000 * (sum - before.sum)) / (count - before.count) }].slice(-points);
     before = { sum, count };

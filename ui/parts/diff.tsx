@@ -3,8 +3,10 @@ import { escapeUnseen } from '../../src/core/unseen.ts';
 import { type DiffLine, type FileDiff, filesIn } from '../data/patch.ts';
 import { counted, number } from '../words.ts';
 
-/** Files, lines of a file, and characters of a line that are drawn at a time. A patch may have 8 MiB. */
-const [fileStep, lineStep, characterStep] = [100, 400, 1000];
+// Files, lines of a file, and characters of a line that are drawn at a time. A patch may have 8 MiB.
+const fileStep = 100;
+const lineStep = 400;
+const characterStep = 1000;
 /** Files begin closed once those before them show so many lines. */
 const maxOpenLines = 1500;
 

@@ -15,11 +15,13 @@ export function Graph({ flow, id }: { readonly flow: Flow; readonly id: string }
   const placed = placesOf(flow);
   const corners = [...placed.values()];
   useLayoutEffect(() => {
-    const [own, shown] = [placed.get(id), frame.current];
+    const own = placed.get(id);
+    const shown = frame.current;
     if (own && shown) shown.scrollTo(own.x - (shown.clientWidth - box.width) / 2, own.y - (shown.clientHeight - box.height) / 2);
   }, [id]);
   const edges = flow.edges.map((edge) => {
-    const [from, to] = [placed.get(edge.from), placed.get(edge.to)];
+    const from = placed.get(edge.from);
+    const to = placed.get(edge.to);
     return from && to && <path d={pathBetween(from, to)} />;
   });
   return (
@@ -60,10 +62,13 @@ function placesOf({ tasks, edges }: Flow): ReadonlyMap<string, Placed> {
 
 /** An arrow. It passes other columns in the gap below its row, where no box hides it. */
 function pathBetween(from: Placed, to: Placed): string {
-  const [x, y, toY] = [from.x + box.width, from.y + box.height / 2, to.y + box.height / 2];
+  const x = from.x + box.width;
+  const y = from.y + box.height / 2;
+  const toY = to.y + box.height / 2;
   const gap = box.stepX - box.width;
   const bend = (down: number): string => `c20 0 14 ${down} ${gap - 2} ${down}`;
-  const [far, half] = [to.x - from.x > box.stepX, box.stepY / 2];
+  const far = to.x - from.x > box.stepX;
+  const half = box.stepY / 2;
   return `M${x} ${y}${far ? `${bend(half)}H${to.x - gap}${bend(toY - y - half)}` : bend(toY - y)}m-5 -4l5 4l-5 4`;
 }
 

@@ -21,8 +21,10 @@ import { counted, number, sentence } from '../words.ts';
 import { Action } from './actions.tsx';
 import { Card, Text } from './basics.tsx';
 
-/** The rows of a trial, and the columns that get a button. */
-const [triedRows, maxColumnButtons] = [5, 40];
+/** The rows of a trial. */
+const triedRows = 5;
+/** Limit of the columns that get a button. */
+const maxColumnButtons = 40;
 
 /** The encodings that a person can choose for a text, by their languages. */
 const encodings = {
@@ -211,7 +213,8 @@ function TermFields({ columns }: { readonly columns: readonly string[] }) {
 function Preview({ table: { list, firstRows } }: { readonly table: ReadTable }) {
   const [at, setAt] = useState(0);
   useEffect(() => setAt(0), [list]);
-  const [{ prompt }, order] = [terms.value, orderOf(terms.value, list.columns)];
+  const { prompt } = terms.value;
+  const order = orderOf(terms.value, list.columns);
   return (
     <>
       <div class="row-tools">

@@ -33,12 +33,14 @@ export function SelectionTable<T extends Selectable>({ items: newest, hasMore, c
     ...new Set(items.flatMap(({ id, state }) => (meets(state) ? (id ?? []) : []))),
   ];
   const all = idsIf((state) => canRetry(state) || canCancel(state));
-  const [failed, unfinished] = [idsIf(canRetry).filter((id) => ids.has(id)), idsIf(canCancel).filter((id) => ids.has(id))];
+  const failed = idsIf(canRetry).filter((id) => ids.has(id));
+  const unfinished = idsIf(canCancel).filter((id) => ids.has(id));
   const dead = failed.filter((id) => items.some((item) => item.id === id && canDismiss({ state: item.state, row: item.row })));
   const select = (chosen: readonly string[]): void => void (selection.value = { ids: new Set(chosen), among: items });
   const unselect = (gone: readonly string[]): void => select([...selection.peek().ids].filter((id) => !gone.includes(id)));
   const withBox = (item: T): readonly ComponentChildren[] => {
-    const [{ id = '' }, [first, ...others]] = [item, cells(item)];
+    const { id = '' } = item;
+    const [first, ...others] = cells(item);
     const toggle = (): void => (ids.has(id) ? unselect([id]) : select([...ids, id]));
     const box = (
       <input

@@ -128,7 +128,8 @@ export function changeOptionsOf(flags: ChangeFlags): ChangeOptions | undefined {
     saveEvery,
     vote,
   } = flags;
-  const [sandbox, forge] = [sandboxOf(flags), forgeOf(flags)];
+  const sandbox = sandboxOf(flags);
+  const forge = forgeOf(flags);
   if (worktree === true)
     return {
       sandbox,

@@ -48,9 +48,11 @@ export class CommandAccess {
   readonly #opened = new Promise<void>((done) => (this.#onOpen = done));
 
   constructor(session: Session, log: (text: string) => void) {
-    [this.#session, this.#log] = [session, log];
+    this.#session = session;
+    this.#log = log;
     // The token's file wins over any context: also over `dev`, and in a client that doesn't know `QUORATE_USER_DIR`.
-    const [QUORATE_TOKEN_FILE, QUORATE_CONTEXT] = [join(this.#folder, 'token'), session.cluster.context];
+    const QUORATE_TOKEN_FILE = join(this.#folder, 'token');
+    const QUORATE_CONTEXT = session.cluster.context;
     this.env = { QUORATE_USER_DIR: this.#folder, QUORATE_TOKEN_FILE, QUORATE_CONTEXT, QUORATE_DATA_DIR: undefined };
   }
 

@@ -65,7 +65,8 @@ export function modelDriverOf(flags: ModelFlags, args: readonly string[], env: E
   const other = ['exec', 'worktree', 'stdin', 'stdout'].find((name) => name in flags);
   if (other !== undefined) throw usageError(`--model goes with no --${other}, because it runs no command`);
   if (args.length > 0) throw usageError('--model takes no further arguments', 'put the fields of its requests in --params');
-  const [keyVariable, url] = [apiKeyEnv ?? usualKeyVariable, serverUrl(baseUrl ?? env['OPENAI_BASE_URL'])];
+  const keyVariable = apiKeyEnv ?? usualKeyVariable;
+  const url = serverUrl(baseUrl ?? env['OPENAI_BASE_URL']);
   const key = env[keyVariable]?.trim() || undefined;
   // The message doesn't repeat the flag's value, which may be the key itself.
   if (key === undefined && apiKeyEnv !== undefined)

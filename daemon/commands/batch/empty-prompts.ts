@@ -9,7 +9,9 @@ export function notingEmptyPrompts(list: PayloadList, prompt: string, note: Rema
   const bare = wordsOf(undefined);
   const outcome = bare === '' ? 'Such rows have nothing to ask' : 'Such rows are asked too, so check their answers';
   async function* payloads(): AsyncGenerator {
-    let [row, empty, first] = [0, 0, 0];
+    let row = 0;
+    let empty = 0;
+    let first = 0;
     for await (const payload of list.payloads) {
       row++;
       if (wordsOf(payload) === bare && empty++ === 0) first = row;

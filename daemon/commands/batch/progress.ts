@@ -15,8 +15,10 @@ import type { Session } from '../../cli/session.ts';
 import { DetachedWorker } from '../../machine/workers.ts';
 import { noteUnchanged } from './changes.ts';
 
-/** Longest time between two looks at a batch, and the time between two lines in a log. */
-const [lookMs, logMs] = [250, 10_000];
+/** The longest time between two looks at a batch. */
+const lookMs = 250;
+/** The time between two lines in a log. */
+const logMs = 10_000;
 /** The pace is that of so many last changes. */
 const maxSamples = 200;
 /** If no row runs, every so many looks ask for the reason. */
@@ -48,7 +50,8 @@ export function summaryOf(batch: BatchAnswer): string {
   const { id, counts, total, submitted, usage, budget, paused, reused, disputed = 0 } = batch;
   const trial = batch.trialOf === undefined ? '' : `; a trial of ${shareText(batch)}`;
   const rows = { ...counts, waiting: counts.waiting - disputed, 'without agreement': disputed, 'not submitted': total - submitted };
-  const [cost, limits] = [pairsText(usage), pairsText(budget)];
+  const cost = pairsText(usage);
+  const limits = pairsText(budget);
   return `batch ${id}${paused ? ' (paused)' : ''}: ${countsText(rows)}${trial}${reused === undefined ? '' : `; ${reused} reused`}${cost && `; cost ${cost}`}${limits && `; budget ${limits}`}`;
 }
 

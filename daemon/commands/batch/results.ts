@@ -65,7 +65,8 @@ export async function printResults({ batch: id, state, bom, expand }: ResultFlag
   const batch = await readBatch(id, session);
   const columns = await columnsOfTable(batch, () => rowPages(id, new HistoryPages(session), { state }), expand);
   const pages = new HistoryPages(session);
-  let [printed, missing] = [0, 0];
+  let printed = 0;
+  let missing = 0;
   async function* counted(): Pages {
     for await (const rows of rowPages(id, pages, { state })) {
       printed += rows.length;

@@ -44,7 +44,8 @@ export interface BatchOrder extends InputFlags {
 export async function submitBatch(order: BatchOrder, session: Session): Promise<void> {
   const { context, printer } = session;
   const { id, wait, limit, reuse } = order;
-  const [line, endMs] = [new ProgressLine(context), endOfWait(session)];
+  const line = new ProgressLine(context);
+  const endMs = endOfWait(session);
   // A task with fields is never a change.
   const source = 'answerSchema' in order.task ? undefined : await sourceOfCommand(context);
   const headers = { ...order.headers, ...sourceHeaders(source) };
@@ -105,7 +106,8 @@ class Feeder {
 
   /** Returns how many rows the batch had before, and how many of all its rows are reused. */
   async feed(list: PayloadList, equal: EqualRows | undefined) {
-    let [sent, existed] = [0, 0];
+    let sent = 0;
+    let existed = 0;
     let reused: number | undefined;
     const send = (part: ListPart) =>
       this.#send({ ...part, reuse: equal && { ...equal, rows: equal.rows.slice(sent, sent + part.payloads.length) } });

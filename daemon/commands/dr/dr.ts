@@ -72,7 +72,8 @@ function addVerify(dr: Command, context: Context): void {
       const { genesisFile, readInput, withGenesis } = await import('../vote/vote-verify.ts');
       const { verifyPromotion } = await import('../../../src/verify/index.ts');
       const trusted = genesisFile(flags.genesis, session);
-      const [promoted, genesis] = [await readInput(file, context), await readInput(trusted, context)];
+      const promoted = await readInput(file, context);
+      const genesis = await readInput(trusted, context);
       const verdict = withGenesis(trusted, () => verifyPromotion(promoted, genesis));
       session.printer.value(verdict, () =>
         (verdict.valid ? ['valid', ...verdict.promotions.flatMap(linesOf)] : ['invalid', `  ${verdict.detail}`]).join('\n'),

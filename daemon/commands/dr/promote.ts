@@ -72,7 +72,8 @@ export function asPromote(promote: Command, context: Context): void {
 
 function show({ genesis, kept, end, lastWriteMs }: Recovery, dataDir: string, asksTokens: boolean, printer: Printer): void {
   const { clusterId, members, promotions = [] } = genesis;
-  const [node, signers] = [members[0]?.name, promotions.at(-1)?.signatures.map(({ key }) => key) ?? []];
+  const node = members[0]?.name;
+  const signers = promotions.at(-1)?.signatures.map(({ key }) => key) ?? [];
   const missing = lastWriteMs === undefined ? {} : { missingSeconds: secondsSince(lastWriteMs) };
   const answer = { clusterId, node, dataDir, kept, ...end, ...missing, signers, guardMembership: isGuarded(genesis) };
   printer.value(answer, () =>

@@ -61,7 +61,8 @@ async function showStatus(session: Session): Promise<void> {
     return [name, sizeText(bytes), sizeText(maxBytes), String(records), oldestAt, String(gaps.length)];
   });
   for (const found of nodes.flatMap((node) => node.found ?? [])) {
-    const [loss, { node, gaps, isErasing }] = [lossAt(found) ?? damageAt(found), found.status];
+    const loss = lossAt(found) ?? damageAt(found);
+    const { node, gaps, isErasing } = found.status;
     if (loss !== undefined) printer.note(`${loss.detail}: ${loss.next}`);
     if (gaps.length > 0) printer.note(`At ${node}, ${gapsText(gaps)}`);
     if (isErasing) printer.note(`${node} still has erased records on its disk`);

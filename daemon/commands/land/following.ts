@@ -80,7 +80,8 @@ const needsOnlyApprovals = (items: readonly LandingItem[]): boolean =>
 
 function approvalsNeeded(items: readonly LandingItem[]): CliError {
   const waiting = items.filter(({ state }) => state === 'unapproved');
-  const [first, vote] = [taskArgument(waiting[0]?.task ?? ''), waiting[0]?.change?.vote];
+  const first = taskArgument(waiting[0]?.task ?? '');
+  const vote = waiting[0]?.change?.vote;
   const approve = vote === undefined ? `quorate task review ${first} --approve` : `quorate vote cast ${vote} approve`;
   return new CliError(
     exitCodes.error,

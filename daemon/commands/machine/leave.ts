@@ -49,7 +49,9 @@ export function addLeaveCommand(program: Command, context: Context): void {
 
 async function leave(flags: LeaveFlags, command: Command, context: Context): Promise<void> {
   const { env } = context;
-  const [printer, membership, node] = [printerOf(command, context), await readMembership(env), new OwnNode(context)];
+  const printer = printerOf(command, context);
+  const membership = await readMembership(env);
+  const node = new OwnNode(context);
   if (membership === undefined) throw new CliError(exitCodes.notFound, 'this machine is in no cluster of `quorate up` or `quorate join`');
   const { name, kind, via = '' } = membership;
   const stored = await storeOwnContext(kind === 'node' ? await node.url() : via, env);

@@ -56,7 +56,8 @@ function mergedEntry(old: Record<string, unknown>, entry: Entry): Entry {
     ([name, value]) => name !== 'Authorization' || !Object.values(authorizations).includes(String(value)),
   );
   if (ownHeaders.length > 0) added['headers'] = { ...fields.parse(entry['headers']), ...Object.fromEntries(ownHeaders) };
-  const [before, after] = [originOf(url), originOf(entry['url'])];
+  const before = originOf(url);
+  const after = originOf(entry['url']);
   if (before !== undefined && after !== undefined && before !== after && credentialFields.some((name) => name in added))
     throw new Error('the headers or token that were added to its entry would go to another host');
   const variables = names.parse(passed);

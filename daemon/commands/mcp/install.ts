@@ -29,7 +29,8 @@ const areChosen = ({ origins }: Session['settings']): boolean => ['--endpoints',
 
 /** The server's entry. It names the variable with the token, and never has the token: such files get committed. */
 function entryOf(client: Client, flags: InstallFlags, settings: Session['settings'], executable: string): Entry {
-  const [{ endpoints }, hasToken] = [settings, usesToken(settings)];
+  const { endpoints } = settings;
+  const hasToken = usesToken(settings);
   if (flags.http === true) {
     if (flags.name !== undefined) throw usageError('--name is for the bridge', 'over HTTP, tell the agent its name for `join`');
     const url = `${endpoints[0]}/mcp${flags.tools === undefined ? '' : `?tools=${flags.tools.replaceAll(' ', '')}`}`;

@@ -10,8 +10,10 @@ import { quoted } from '../../cli/suggestions.ts';
 
 type Answers = NonNullable<TaskAnswer['answers']>;
 
-/** Characters of all answers in one line of the table, and the fewest of one answer. */
-const [tableWidth, minCellWidth] = [96, 16];
+/** Characters of all answers in one line of the table. */
+const tableWidth = 96;
+/** The fewest characters of one answer. */
+const minCellWidth = 16;
 
 /** Prints the task's input, and its answers side by side. */
 export function showAnswers(task: TaskAnswer, { printer }: Session): void {

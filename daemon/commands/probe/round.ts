@@ -54,7 +54,9 @@ export class Prober {
 }
 
 async function writeAndRead(http: Http, key: string, endsMs: number): Promise<Outcome> {
-  const [path, value, beganMs] = [`/v1/kv/${encodeURIComponent(key)}`, randomUUID(), performance.now()];
+  const path = `/v1/kv/${encodeURIComponent(key)}`;
+  const value = randomUUID();
+  const beganMs = performance.now();
   const { version } = written.parse(await http.request('PUT', path, { body: { value }, timeoutMs: Math.max(1, endsMs - beganMs) }));
   const writtenMs = performance.now();
   const found = await http.request('GET', path, { timeoutMs: Math.max(1, endsMs - writtenMs) }).then(

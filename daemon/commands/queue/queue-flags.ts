@@ -11,12 +11,15 @@ import { attemptTimeout, backoff } from '../task/task-flags.ts';
 /** For commander: `2/s` or `100/10m`. */
 function rate(text: string): { readonly count: number; readonly perMs: number } {
   const [, number = '', period = ''] = /^(.+?)(?:\/| per )\s*(.*[a-z])\s*$/i.exec(text) ?? [];
-  const [count = 0, perMs] = [wholeIn(number), durationMs(period) ?? durationMs(`1${period}`)];
+  const count = wholeIn(number) ?? 0;
+  const perMs = durationMs(period) ?? durationMs(`1${period}`);
   if (count < 1 || perMs === undefined) throw new InvalidArgumentError('Expected a rate such as 2/s, 100/10m or 500/d.');
   return { count, perMs };
 }
 
-const [positive, days, upToHour] = [wholeNumber(1, 1_000_000), durationFrom('1ms', '400d'), durationFrom('1ms', '1h')];
+const positive = wholeNumber(1, 1_000_000);
+const days = durationFrom('1ms', '400d');
+const upToHour = durationFrom('1ms', '1h');
 const strategies = 'round-robin, weighted, least-connections, least-used, load-aware, adaptive, learned or q-learning';
 
 /** A flag, the place of its value in the body of the request, its help and its parser. */

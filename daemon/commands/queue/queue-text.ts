@@ -7,7 +7,8 @@ import { closedGateSchema } from '../../cli/answers/tasks.ts';
 import { durationText } from '../../cli/arguments.ts';
 import { type Fact, factLines, gateLines, pairsText } from '../../cli/facts.ts';
 
-const [text, number] = [z.string(), z.number()];
+const text = z.string();
+const number = z.number();
 
 export const queueSchema = pickFields(
   queueAnswer,

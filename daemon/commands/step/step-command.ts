@@ -38,7 +38,8 @@ export async function runStepCommand(
 
 /** The command shares the process group of its script, so its descendants are found by their parents. */
 async function killTree(root: number): Promise<void> {
-  const [all, pids] = [(await listProcesses()) ?? [], new Set([root])];
+  const all = (await listProcesses()) ?? [];
+  const pids = new Set([root]);
   for (const pid of pids) {
     for (const each of all) if (each.parent === pid) pids.add(each.pid);
     try {

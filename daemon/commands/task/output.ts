@@ -80,7 +80,8 @@ async function* runsUpTo(
   read: (fence: number) => Promise<Output>,
   printer: Session['printer'],
 ): AsyncGenerator<Output> {
-  const [{ earlierRuns = [] }, lastFence] = [output, last?.fence ?? 0];
+  const { earlierRuns = [] } = output;
+  const lastFence = last?.fence ?? 0;
   if (lastFence !== 0 && lastFence !== output.fence) {
     // That run may have written more after the last read.
     const rest = await read(lastFence).catch(() => undefined);

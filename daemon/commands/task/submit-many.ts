@@ -42,12 +42,11 @@ const againByLine = (id: string): string => `${againWith(id)} if each keeps its 
 export async function submitMany(items: Iterable<Item>, id: string, session: Session, isBatch: boolean): Promise<void> {
   const { http, printer, context } = session;
   const source = await sourceOfCommand(context);
-  const [total, headers] = [
-    checkedCount(items, id, printer),
-    { ...traceHeaders(context), ...sourceHeaders(source), ...(isBatch && { 'quorate-batch': id }) },
-  ];
+  const total = checkedCount(items, id, printer);
+  const headers = { ...traceHeaders(context), ...sourceHeaders(source), ...(isBatch && { 'quorate-batch': id }) };
   await checkUnchanged(items, id, session);
-  let [submitted, existed] = [0, 0];
+  let submitted = 0;
+  let existed = 0;
   const refusals: string[] = [];
   let firstRefusal: string | undefined;
   /** Answers are printed at the end, because a reader that goes away ends this process. */
@@ -93,7 +92,8 @@ export async function submitMany(items: Iterable<Item>, id: string, session: Ses
 
 /** Checks all tasks before the first is sent, and counts them. @throws CliError for the first that isn't one. */
 function checkedCount(items: Iterable<Item>, id: string, printer: Printer): number {
-  let [total, remarks] = [0, 0];
+  let total = 0;
+  let remarks = 0;
   const note = (text: string): void => {
     if (++remarks <= maxRemarks) printer.note(text);
   };

@@ -19,7 +19,8 @@ export interface TaskFlags extends PromptFlags {
 /** For commander: the first delay, the factor and the maximum delay. */
 export function backoff(text: string): { readonly baseMs: number; readonly factor: number; readonly maxMs: number } {
   const [base = '', factor = '2', most = '1m', ...rest] = text.split(',');
-  const [baseMs, maxMs] = [durationMs(base), durationMs(most)];
+  const baseMs = durationMs(base);
+  const maxMs = durationMs(most);
   if (baseMs === undefined || maxMs === undefined || !(Number(factor) >= 1 && Number(factor) <= 100) || rest.length > 0)
     throw new InvalidArgumentError('Expected FIRST,FACTOR,MAXIMUM such as 1s,2,1m; the factor is 1 to 100.');
   return { baseMs, factor: Number(factor), maxMs };

@@ -236,7 +236,8 @@ async function submitOne(
   const { state, type: known } = submittedSchema.parse(answer);
   // The cluster remembers the id for longer than the task.
   const isDeleted = known === undefined && terminal.has(state);
-  const [outcome, next] = [`task ${id} was ${state}, and its record is deleted`, 'choose another --id to run it again'];
+  const outcome = `task ${id} was ${state}, and its record is deleted`;
+  const next = 'choose another --id to run it again';
   if (wait && isDeleted) throw new CliError(exitCodes.notFound, outcome, next);
   if (known === undefined && !isDeleted) await noteSource({ source, type: body.type, after: body.after }, session);
   if (known === undefined && startAt !== undefined) session.printer.note(`It starts at ${startAt}`);

@@ -109,7 +109,8 @@ function checkApproved(file: string, { items, options }: CertificateDocument, { 
 
 /** @throws CliError if a file can't be read or the genesis is invalid. */
 async function verify(file: string, flags: VerifyFlags & { readonly genesis: string }, context: Context): Promise<Verdict> {
-  const [certificate, genesis] = [await readInput(file, context), await readInput(flags.genesis, context)];
+  const certificate = await readInput(file, context);
+  const genesis = await readInput(flags.genesis, context);
   const payload = flags.payload === undefined ? undefined : await bytesOf(flags.payload, context);
   const known: KnownEpochs = {
     ...(flags.chain === undefined ? {} : { chain: await readInput(flags.chain, context) }),
@@ -117,7 +118,8 @@ async function verify(file: string, flags: VerifyFlags & { readonly genesis: str
     allowUncertified: flags.allowUncertified === true,
   };
   if (flags.repository !== undefined) {
-    const [repository, commit] = [flags.repository, commitSchema.safeParse(flags.approves?.join(' ').toLowerCase()).data];
+    const repository = flags.repository;
+    const commit = commitSchema.safeParse(flags.approves?.join(' ').toLowerCase()).data;
     if (commit === undefined) throw usageError("--repository needs a commit's whole hash", 'write --approves "$(git rev-parse HEAD)"');
     return withGenesis(flags.genesis, () => verifyCommit(certificate, genesis, { ...known, repository, commit }));
   }
@@ -225,7 +227,8 @@ export function addEvidence(vote: Command, context: Context): void {
         return printer.rows(answer, pageWith(evidenceSchema).parse(answer).items, evidenceHead, evidenceRow);
       }
       const genesis = genesisFile(flag, session);
-      const [file, members] = [await readInput(check, context), await readInput(genesis, context)];
+      const file = await readInput(check, context);
+      const members = await readInput(genesis, context);
       const known = { allowUncertified, ...(chain === undefined ? {} : { chain: await readInput(chain, context) }) };
       const verdict = withGenesis(genesis, () => verifyEvidence(file, members, known));
       printer.value(verdict, () =>

@@ -99,7 +99,8 @@ export class Faults implements Chaos {
   #apply(): void {
     const idsOf = (names: readonly string[] | undefined): NodeId[] =>
       this.#others().flatMap(({ name, nodeId }) => (names?.includes(name) === false ? [] : nodeId));
-    const [deafTo, muteTo] = [idsOf(this.#partition.deafTo), idsOf(this.#partition.muteTo)];
+    const deafTo = idsOf(this.#partition.deafTo);
+    const muteTo = idsOf(this.#partition.muteTo);
     const delayMs = new Map<NodeId, number>();
     for (const { fault } of this.#running.values()) {
       if (fault.kind === 'cut' && fault.direction !== 'out') deafTo.push(...idsOf(fault.peers));

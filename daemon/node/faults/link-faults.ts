@@ -35,7 +35,8 @@ export function parsePartition(text: string, count: number): (hearer: number, sp
   if (from === undefined || rest.length > 0 || (to !== undefined && text.includes('/')))
     throw usageError(`${text} is not a partition`, "write groups as 1,2/3,4,5 or one direction as '1>2'");
   if (to !== undefined) {
-    const [speakers, hearers] = [numbers(from), numbers(to)];
+    const speakers = numbers(from);
+    const hearers = numbers(to);
     return (hearer, speaker) => hearers.has(hearer) && speakers.has(speaker);
   }
   const groups = text.split('/').map(numbers);

@@ -78,7 +78,8 @@ const heapRoom = (): number => (1 - freeShare) * oldHeapLimit() - getHeapStatist
 
 /** @throws QuorateError if so much would end the process, or take more than half of the machine's free memory. */
 export function checkMemory(megabytes: number): void {
-  const [heap, machine] = [heapRoom(), process.availableMemory() / 2];
+  const heap = heapRoom();
+  const machine = process.availableMemory() / 2;
   const most = Math.max(0, Math.floor(Math.min(heap, machine) / megabyte));
   if (megabytes <= most) return;
   const why = heap < machine ? 'a tenth of the heap stays free' : "that is half of the machine's free memory";

@@ -43,7 +43,8 @@ export class BulkSubmitters {
       return { ...this.#task(name), id: idempotencyKey === undefined ? name : undefined };
     });
     for (let tries = 0; ; tries++) {
-      const [sinceMs, timeoutMs] = [now(), 500 * 2 ** below(4)];
+      const sinceMs = now();
+      const timeoutMs = 500 * 2 ** below(4);
       const answer = await client.tasks.submitAll(tasks, { idempotencyKey, timeoutMs }).catch(refusalOf);
       if (!(answer instanceof QuorateError)) {
         for (const [at, { id }] of answer.entries()) {

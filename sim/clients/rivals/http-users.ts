@@ -24,8 +24,10 @@ interface Body {
 type Answer = Body & { readonly status: number };
 
 const timeoutMs = 500;
-/** How long a node is asked to wait, and how soon it must go on once it has what was waited for. */
-const [waitMs, wakeMs] = [5000, 100];
+/** The time for which a node is asked to wait. */
+const waitMs = 5000;
+/** The time within which a node must answer once the wait is over. */
+const wakeMs = 100;
 
 /** No agent can take it. */
 const taskOf = (id: string, queue?: string): object => ({ id, type: 'scripted', requires: ['unknown'], queue });
@@ -44,7 +46,8 @@ export class HttpUsers {
   }
 
   round(): Promise<void> {
-    const [draw, name] = [this.#ports.below(5), `script-${this.#count++}`];
+    const draw = this.#ports.below(5);
+    const name = `script-${this.#count++}`;
     return draw === 0 ? this.#task(name) : draw === 1 ? this.#agent(name) : draw === 2 ? this.#queue(name) : this.#key(name);
   }
 
@@ -81,7 +84,8 @@ export class HttpUsers {
     const ids = [`${queue}-0`, `${queue}-1`];
     const answer = await this.#send(['POST', '/v1/tasks', ids.map((id) => taskOf(id, queue))]);
     for (const [at, id] of ids.entries()) {
-      const [item, { status }] = [answer.items?.[at] ?? answer, await this.#send(['GET', `/v1/tasks/${id}`])];
+      const item = answer.items?.[at] ?? answer;
+      const { status } = await this.#send(['GET', `/v1/tasks/${id}`]);
       const isTrue = isRefused(item) ? status !== 200 : item.index === undefined || status !== 404;
       hold(isTrue, 'one-task-per-submission', () => `${id} was answered with ${JSON.stringify(item)}, and a read of it with ${status}`);
     }
@@ -93,7 +97,8 @@ export class HttpUsers {
   /** True if task number `at` has taken the place of the one before it. */
   async #replace(node: number, queue: string, at: number): Promise<boolean> {
     const stateNow = (): unknown => this.#ports.apiOf(node)?.service.state();
-    const [applied, state] = [this.#follow(node), stateNow()];
+    const applied = this.#follow(node);
+    const state = stateNow();
     const waiting = this.#send(['POST', `/v1/tasks?wait=${waitMs}ms`, taskOf(`${queue}-${at}`, queue)], node, 2 * waitMs);
     await this.#ports.pause(wakeMs);
     const index = await this.#write(['DELETE', `/v1/tasks/${queue}-${at - 1}`]);
@@ -177,7 +182,8 @@ export class HttpUsers {
     const init = { method, headers, signal: late.signal, ...(body && { body: JSON.stringify(body) }) };
     const answer = await this.#ports.fetch(new URL(path, urlOf(node)), init).catch(() => undefined);
     if (answer === undefined) return { status: 0 };
-    const [{ status }, text] = [answer, await answer.text()];
+    const { status } = answer;
+    const text = await answer.text();
     const fields: unknown = JSON.parse(text);
     hold(typeof fields === 'object' && status !== 400 && status !== 500, 'errors-are-told', () => `${method} ${path} gets ${text}`);
     return { ...fields, status };

@@ -28,7 +28,9 @@ export class ImpatientClient {
   /** Makes a call that must end with its timeout or its signal, or at most `lateMs` after them. */
   async call<T>(what: string, call: Call<T>, lateMs = 0): Promise<T | QuorateError> {
     const { below, pause, spawn } = this.#ports;
-    const [timeoutMs, soonMs, caller] = [maxTimeoutMs >> below(4), below(4 ** below(4)), new AbortController()];
+    const timeoutMs = maxTimeoutMs >> below(4);
+    const soonMs = below(4 ** below(4));
+    const caller = new AbortController();
     const after = (ms: number, job: () => void): void => spawn(pause(ms).then(job));
     const isAborted = below(5) === 0;
     if (isAborted) after(soonMs, () => caller.abort());

@@ -34,7 +34,9 @@ export class ReadsAfterWrites {
 
   async #key(): Promise<void> {
     const { below } = this.#ports;
-    const [key, value, ifVersion] = ['raced', `raced ${this.#count++}`, below(3) === 0 ? this.#newest : undefined];
+    const key = 'raced';
+    const value = `raced ${this.#count++}`;
+    const ifVersion = below(3) === 0 ? this.#newest : undefined;
     const written = await this.#any.call(`the write of ${value}`, (client, options) =>
       below(3) === 0 ? client.kv.txn([{ key, value, ifVersion }], options) : client.kv.put(key, value, { ...options, ifVersion }),
     );
@@ -76,7 +78,8 @@ export class ReadsAfterWrites {
 
   /** Watches from just before or after a task's event. At a node that lags, several such watchers wait together. */
   async #resume({ client }: ImpatientClient, index: number): Promise<void> {
-    const [from, late] = [index - this.#ports.below(2), new AbortController()];
+    const from = index - this.#ports.below(2);
+    const late = new AbortController();
     void this.#ports.pause(3000).then(() => late.abort());
     const first = await firstOf(client.events({ from, kinds: ['task'], signal: late.signal })).catch(refusalOf);
     if (first instanceof QuorateError || first?.kind !== 'task' || first.progress !== undefined) return;

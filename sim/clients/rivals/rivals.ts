@@ -89,7 +89,8 @@ export class Rivals {
 
   #compete(rivals: number, limits: Plan['limits']): void {
     const ports = this.#ports;
-    const [bulk, conflicts] = [new BulkSubmitters(ports, !doKeysExpire(limits)), new ConflictingCalls(ports)];
+    const bulk = new BulkSubmitters(ports, !doKeysExpire(limits));
+    const conflicts = new ConflictingCalls(ports);
     const repeat = (withinMs: number, round: () => Promise<unknown>): void => ports.spawn(this.#repeat(withinMs, round));
     for (const client of Array.from({ length: rivals }, () => ports.client())) repeat(3000, () => bulk.submitAll(client));
     const client = ports.client();

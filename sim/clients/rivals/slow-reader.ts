@@ -5,10 +5,12 @@ import type { VirtualSocket } from '../virtual-socket.ts';
 import { type Watcher, watcherOfEvents } from '../watcher.ts';
 import type { RivalPorts } from './ports.ts';
 
-/**
- * From docs/reference/limits.md: the size of each room, and what a stream may leave unread once one or both are full.
- */
-const [roomBytes, beyondShareBytes, beyondExcessBytes] = [128 * 2 ** 20, 256 * 1024, 32 * 1024];
+/** The size of each room, from docs/reference/limits.md. */
+const roomBytes = 128 * 2 ** 20;
+/** The bytes that a stream may leave unread once one room is full. */
+const beyondShareBytes = 256 * 1024;
+/** The same once both rooms are full. */
+const beyondExcessBytes = 32 * 1024;
 /** Subscriptions to the same events. Fewer would not reach the limits before the client leaves its silent node. */
 const copies = 48;
 

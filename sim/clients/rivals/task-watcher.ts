@@ -34,7 +34,8 @@ export class TaskWatcher {
   }
 
   look(): void {
-    const [stay, nowMs] = [this.#stay, this.#ports.now()];
+    const stay = this.#stay;
+    const nowMs = this.#ports.now();
     if (stay?.socket.readyState !== 1) return;
     if (this.#knowsLeader(stay.node)) stay.sinceMs = nowMs;
     else hold(nowMs - stay.sinceMs < patienceMs, 'watchers-move-on', () => `a watcher stays at n${stay.node + 1}, which knows no leader`);

@@ -68,7 +68,8 @@ class QueueAgent {
   }
 
   register(): void {
-    const [context, agent] = [this.#context, this.#agent];
+    const context = this.#context;
+    const agent = this.#agent;
     const swarms = [crewSwarm, ...this.#profile.capabilities.filter((name) => name === nightSwarm)];
     const account = context.isUpgraded && this.#profile.group === 'peers' ? 'team' : undefined;
     const fields = { agent, swarms, account, weight: 1 + context.below(3), labels: {}, ttlMs, node: '' };
@@ -94,7 +95,8 @@ class QueueAgent {
 
   #end(how: 'dies' | 'restarts' | 'leaves'): void {
     if (!this.#isAlive) return;
-    const [context, agent] = [this.#context, this.#agent];
+    const context = this.#context;
+    const agent = this.#agent;
     this.#isAlive = false;
     this.#withdraw();
     context.observer.asking(agent, false);
@@ -153,7 +155,9 @@ class QueueAgent {
   }
 
   #claim(): void {
-    const [context, agent, { concurrency, ahead }] = [this.#context, this.#agent, this.#profile];
+    const context = this.#context;
+    const agent = this.#agent;
+    const { concurrency, ahead } = this.#profile;
     const max = concurrency + ahead - this.#running - this.#waiting.length;
     if (!this.#isAlive || this.#isClaiming || max < 1) return;
     const replica = context.connection.anyReplica(this.#home);
@@ -209,7 +213,8 @@ class QueueAgent {
   /** Works for so many renewals more. The usage rises with some of them, and is repeated with the others. */
   #renew(held: Held, left: number, usd: number): void {
     if (left === 0) return this.#finish(held, usd);
-    const [context, { taskId: task, fence }] = [this.#context, held];
+    const context = this.#context;
+    const { taskId: task, fence } = held;
     if (context.hasQueues && context.oneIn(4)) context.send({ op: 'ReportUsage', task, fence, usage: { usd } });
     return this.#ask({ kind: 'taskBeat', task, fence, progress: 1 / left, ...this.#usage(usd) }, (answer) => {
       if (!answer.ok && answer.failure.code === 'stale_fence') return context.oneIn(2) ? this.#finish(held, usd) : this.#report(fence);

@@ -24,7 +24,8 @@ export class QueueClients {
   /** Stops submitting tasks. The operator helps the rest to their end. */
   drain(): void {
     const context = this.#context;
-    [context.isOpen, context.isProviderDown] = [false, false];
+    context.isOpen = false;
+    context.isProviderDown = false;
     const { state } = context;
     if (state !== undefined) unblockAll(context, state);
     context.after(500, () => this.drain());

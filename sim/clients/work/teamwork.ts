@@ -23,7 +23,8 @@ export function cooperate(context: CommandSender, agent: AgentId, generation: nu
   } else if (draw < 5) {
     context.send({ op: 'ReadMessages', agent, upTo: context.pick([0, ...state.messages.mailboxOf(agent).numbers]) });
   } else if (draw < 9) {
-    const [paths, ttlMs] = [[context.pick(patterns), context.pick(patterns)], 1000 + context.below(5000)];
+    const paths = [context.pick(patterns), context.pick(patterns)];
+    const ttlMs = 1000 + context.below(5000);
     context.send({ op: 'ReservePaths', agent, generation, paths, ttlMs, isShared: context.oneIn(3), why: undefined });
   } else {
     const [own] = state.reservations.of(agent).values();

@@ -104,7 +104,8 @@ function offer(mix: Mix): void {
 
 function drawReport(mix: Mix, task: Task): Command {
   const held = { task: task.id, fence: task.fence - Number(mix.oneIn(20)) };
-  const [report, draw] = [{ ...held, usage: mix.drawUsage() }, mix.below(12)];
+  const report = { ...held, usage: mix.drawUsage() };
+  const draw = mix.below(12);
   if (mix.oneIn(task.state === 'cancelling' ? 2 : 30)) return { op: 'CancelAck', ...held };
   if (draw < 3 + mix.share('retries', 1) + mix.share('revivals', 1))
     return { op: 'FailTask', ...report, error: `error ${mix.state.index}`, stack: mix.maybe(2, 'at work'), retryable: mix.oneIn(2) };

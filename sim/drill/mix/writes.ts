@@ -83,7 +83,8 @@ function drawChildren(mix: Mix, parent: Task | undefined): readonly Submission[]
 /** Three steps begin together. The task dies of those that fail, and a person retries it. */
 export function failInParallel(mix: Mix, task: Task): void {
   if (task.requires.includes('person')) return;
-  const [held, seen] = [{ task: task.id, fence: task.fence, usage: undefined }, mix.maybe(2, logbookOf(task).steps.length)];
+  const held = { task: task.id, fence: task.fence, usage: undefined };
+  const seen = mix.maybe(2, logbookOf(task).steps.length);
   for (let left = 3; left > 0; left--)
     mix.send({ op: 'SaveStep', ...held, name: `branch ${mix.state.index}`, value: 'null', error: mix.maybe(2, 'declined'), ms: 0, seen });
   mix.send({ op: 'FailTask', ...held, error: 'declined', retryable: false });

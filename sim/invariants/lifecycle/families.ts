@@ -77,7 +77,9 @@ export function joinsShowOutcomes(taskModel: TaskModel): WorkInvariant {
     afterCommand: ({ live }, state) =>
       firstFlaw(live, ({ id, stepState, last }) =>
         firstFlaw(stepState.steps.entries(), ([at, step]) => {
-          const [task, known, wasOmitted] = [state.tasks.get(id), ends.get(step), omits.get(step)];
+          const task = state.tasks.get(id);
+          const known = ends.get(step);
+          const wasOmitted = omits.get(step);
           const isRead = last.state === 'assigned' && last.index === state.index;
           if (task === undefined || known === undefined || (wasOmitted !== undefined && !(wasOmitted && isRead))) return undefined;
           const saved: readonly Joined[] = JSON.parse(logbookOf(task).steps[at]?.value ?? '[]');

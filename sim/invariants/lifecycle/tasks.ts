@@ -30,7 +30,8 @@ function flawInTerms(
   { id, original, queued, stepState, parent, level, batch, sinceTs, correlation, outcome }: ModelledTask,
   found: Task,
 ): string | undefined {
-  const [{ terms, submission, options }, { extras = {} }] = [original, found];
+  const { terms, submission, options } = original;
+  const { extras = {} } = found;
   return flawIn(id, {
     type: [found.type, submission.type],
     payload: [found.payload, submission.payload],

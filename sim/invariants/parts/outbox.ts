@@ -85,7 +85,8 @@ export class CheckedOutbox extends FrameOutbox {
   }
 
   #isRepeat(to: NodeId, epoch: number): boolean {
-    const [last, now] = [this.#asked.get(to), `${this.#ticks} ${epoch}`];
+    const last = this.#asked.get(to);
+    const now = `${this.#ticks} ${epoch}`;
     this.#asked.set(to, now);
     return last === now;
   }

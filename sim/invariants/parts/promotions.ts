@@ -3,7 +3,11 @@ import { type PromotionPorts, Promotions } from '../../../src/replica/leader/pro
 import { hold } from '../../violation.ts';
 
 const name = 'wanted-changes-get-votes';
-const [retryMs, patienceMs, firstPauseMs, voteMs, longestPauseMs] = [1000, 15_000, 60_000, 600_000, 3_600_000];
+const retryMs = 1000;
+const patienceMs = 15_000;
+const firstPauseMs = 60_000;
+const voteMs = 600_000;
+const longestPauseMs = 3_600_000;
 
 const pauseMs = (failed: number): number => (failed === 0 ? 0 : Math.min(longestPauseMs, (firstPauseMs / 2) * 2 ** failed));
 

@@ -17,8 +17,10 @@ interface OpenClaim extends ClaimRequest {
   replies: { index: LogIndex }[];
 }
 
-/** Times after the end of its wait: for which a claim asks the leader again, and until it fails. */
-const [askAgainMs, graceMs] = [1000, 5000];
+/** The time after the end of its wait for which a claim asks the leader again. */
+const askAgainMs = 1000;
+/** The time after the end of its wait until a claim fails. */
+const graceMs = 5000;
 const reportAgainMs = 100;
 const maxClaimsOfAgent = 256;
 
@@ -97,7 +99,10 @@ export class ClaimsModel {
       };
     };
     const forgetAll = (): void => {
-      for (const claim of this.#open) [claim.isReported, claim.replies] = [false, []];
+      for (const claim of this.#open) {
+        claim.isReported = false;
+        claim.replies = [];
+      }
     };
     before('resend', forgetAll);
     before('begin', () => {

@@ -5,8 +5,10 @@ import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import { fenceOf, isHeld } from '../../../src/tasks/task.ts';
 import { hold } from '../../violation.ts';
 
-/** Time until a node returns a task that no claim got, and until it repeats that. */
-const [returnMs, againMs] = [100, 5000];
+/** The time until a node returns a task that no claim got. */
+const returnMs = 100;
+/** The time until the node repeats that. */
+const againMs = 5000;
 
 /**
  * A node hands a task out once, also across restarts. It returns exactly those that have reached no agent, until that

@@ -36,7 +36,9 @@ export class EventReader {
     const { state, appliedIndex } = this.#replica;
     if (event.kind === 'gap') {
       this.#hold(event.index === appliedIndex, () => `a gap ends at ${event.index}, and the state at ${appliedIndex}`);
-      [this.#origin, this.#heard, this.#isPlain] = [{ state, appliedIndex }, [], true];
+      this.#origin = { state, appliedIndex };
+      this.#heard = [];
+      this.#isPlain = true;
       return;
     }
     const isRight = isNewAfter(event, event.index - 1) && isNewAfter(event, event.index) !== isLogged(event);
@@ -59,7 +61,8 @@ export class EventReader {
     // Only the newest progress is kept. The index of a gap may have lost any of its events.
     const isWhole = (at: number): boolean => at > from || (at === index && events.after(index - 1)[0]?.kind !== 'gap');
     const isOwed = (event: ToldEvent): boolean => event.kind !== 'gap' && !isProgress(event) && isWhole(event.index);
-    const [got, owed] = [read.filter(isOwed), this.#heard.splice(0).filter(isOwed)];
+    const got = read.filter(isOwed);
+    const owed = this.#heard.splice(0).filter(isOwed);
     // Another listener may notice something, which this one then hears before its cause.
     const logged = owed.filter(isLogged);
     const isSame = got.length === owed.length && got.filter(isLogged).every((event, at) => this.#isKeptAs(logged[at], event));

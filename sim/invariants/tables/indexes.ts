@@ -27,7 +27,8 @@ export function checkIndexes(state: ClusterState, random: Random): void {
 
 function checkRegistry(registry: Registry, agents: readonly Agent[]): void {
   const byAge = agents.toSorted((a, b) => a.registeredIndex - b.registeredIndex);
-  const [up, down] = [byAge.filter(({ state }) => state === 'up'), byAge.filter(({ state }) => state === 'down')];
+  const up = byAge.filter(({ state }) => state === 'up');
+  const down = byAge.filter(({ state }) => state === 'down');
   same('agents', [namesOf(agents), registry.size], [distinct(namesOf(agents)), agents.length]);
   same('text', registry.text, { all: textOf(agents), down: textOf(down) });
   // Agents that went down before state version 9 have no time of that, and go first.
@@ -51,7 +52,9 @@ function checkRegistry(registry: Registry, agents: readonly Agent[]): void {
 function checkQuery(registry: Registry, agents: readonly Agent[], random: Random): void {
   const some = <T>(items: readonly T[], most: number): T[] => sample(items, random.below(most + 1), random);
   const names = distinct(agents.flatMap(({ capabilities }) => capabilities));
-  const [[swarm], [after], [like]] = [some(distinct(agents.flatMap(({ swarms }) => swarms)), 1), some(agents, 1), some(agents, 1)];
+  const [swarm] = some(distinct(agents.flatMap(({ swarms }) => swarms)), 1);
+  const [after] = some(agents, 1);
+  const [like] = some(agents, 1);
   const query = { all: some(names, 2), any: some(names, 2), none: some(names, 1), swarm, state: like?.state };
   const able = agents.filter(
     ({ capabilities, swarms }) => query.all.every((name) => capabilities.includes(name)) && (swarm === undefined || swarms.includes(swarm)),

@@ -16,7 +16,8 @@ const name = 'snapshots-are-whole';
  * beginning, whatever was applied since (Raft §7). Hashes can't show that: they lack what the records lack.
  */
 export function beginRoundTrip(state: ClusterState): () => ClusterState {
-  const [expected, frozen] = [contentsOf(state), state.freeze()];
+  const expected = contentsOf(state);
+  const frozen = state.freeze();
   return () => {
     const copy = ClusterState.restore(frozen.records, state.limits);
     frozen.release();
@@ -33,8 +34,10 @@ function applyTo(state: ClusterState, command: Command): void {
 
 /** A larger state would take too long. */
 const maxRecords = 400;
-/** The numbers of the commands after which a world's snapshot is begun, and restored. */
-const [beginAt, restoreAt] = [120, 136];
+/** The number of the command after which a world's snapshot is begun. */
+const beginAt = 120;
+/** The number of the command after which that snapshot is restored. */
+const restoreAt = 136;
 
 /** Makes a round trip amid a world's work, and one after the healing. The first copy also meets the scheduler. */
 export class SnapshotsAreWhole implements Invariant {

@@ -78,7 +78,8 @@ export class RowChecker {
 
   /** docs/decisions/0074-a-budget-for-a-batch.md */
   #checkStart(row: string, state: ClusterState): void {
-    const [left, held] = [this.#limitUsd - this.#spent(state), [...this.#states.values()].filter(isHeld).length];
+    const left = this.#limitUsd - this.#spent(state);
+    const held = [...this.#states.values()].filter(isHeld).length;
     hold(
       left > 0 && (held === 1 || held * (this.#peakUsd ?? Infinity) <= left),
       'batch-budgets-hold',

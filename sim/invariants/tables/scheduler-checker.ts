@@ -25,7 +25,8 @@ const maxScored = 16;
 /** The shortest time without a task after which a score lets an agent be probed. */
 const probeMs = 30_000;
 
-const [right, complete] = ['choices-are-right', 'no-pair-is-left'];
+const right = 'choices-are-right';
+const complete = 'no-pair-is-left';
 
 const reportOf = ({ generation }: Agent) => ({
   load: generation % 7,
@@ -83,7 +84,8 @@ export class SchedulerChecker {
     const claims = drawClaims(state, this.#random);
     const model = new SchedulerModel(state, claims);
     for (const assignment of this.#choose(state, new SchedulerModel(state, claims))) {
-      const [task, agent] = [taskOf(state, assignment.task), defined(state.registry.get(assignment.agent), 'a chosen agent exists')];
+      const task = taskOf(state, assignment.task);
+      const agent = defined(state.registry.get(assignment.agent), 'a chosen agent exists');
       const flaw = this.#flawOf(state, model, task, agent);
       hold(flaw === undefined, right, () => `${task.id} goes to ${agent.id}, but ${flaw}`);
       this.#count(state, task, agent);
@@ -106,7 +108,8 @@ export class SchedulerChecker {
   #choose(state: ClusterState, model: SchedulerModel): readonly Assignment[] {
     const all: Assignment[] = [];
     for (let isFull = hasWork(state); isFull;) {
-      const [limit, inFlight] = [1 + this.#random.below(8), new Map(all.map(({ task, agent }) => [task, agent]))];
+      const limit = 1 + this.#random.below(8);
+      const inFlight = new Map(all.map(({ task, agent }) => [task, agent]));
       // Each choice is judged by those before it, so none may move up.
       const chosen = schedule(state, model.claims, state.ts, inFlight, limit, { memory: this.#memory, windowSize: 1 });
       checkGrouping(state, all, chosen, schedule(state, model.claims, state.ts, inFlight, limit, { memory: this.#groupingMemory }));
@@ -166,7 +169,9 @@ export class SchedulerChecker {
 
   #count({ queues, ts }: ClusterState, task: StoredTask, { id, weight }: Agent): void {
     this.#lastStartTs.set(`${id} ${task.type}`, ts);
-    const [queue, turn, share] = [queues.of(task), ++this.#starts, this.#given.get(id)?.share ?? 0];
+    const queue = queues.of(task);
+    const turn = ++this.#starts;
+    const share = this.#given.get(id)?.share ?? 0;
     const level = queue.settings.strategy === 'weighted' ? Math.max(share, this.#levels.get(task.signature) ?? 0) : undefined;
     if (level !== undefined) this.#levels.set(task.signature, level);
     this.#given.set(id, { turn, share: level === undefined ? share : level + 1 / weight });

@@ -17,7 +17,8 @@ import type { DemandEntry } from '../../../src/tasks/workers.ts';
 export function drawClaims({ registry, tasks }: ClusterState, random: Random): ReadonlyMap<AgentId, DemandEntry> {
   const all = [...new Set([...tasks].map(({ type }) => type))];
   const draw = (): DemandEntry => {
-    const [slots, types] = [random.below(5), sample(all, 1 + random.below(2), random)];
+    const slots = random.below(5);
+    const types = sample(all, 1 + random.below(2), random);
     const kind = random.below(6);
     if (kind > 0) return { slots, types: kind === 1 ? new Set(types) : undefined, maxText: kind === 2 ? 1 + random.below(20) : undefined };
     return { slots: types.length + 1, types: undefined, byType: new Map([undefined, ...types].map((type) => [type, 1])) };

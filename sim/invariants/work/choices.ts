@@ -14,7 +14,8 @@ import { firstFlaw, unless, type WorkInvariant } from './work-invariant.ts';
 function choiceAmong(state: ClusterState, agents: readonly Agent[]): { readonly task: Task; readonly agent: Agent } | undefined {
   const demand = new Map(agents.map(({ id }) => [id, { slots: 1, types: undefined }]));
   const [first] = schedule(state, demand, state.ts, new Map(), 1);
-  const [task, agent] = [first && state.tasks.get(first.task), first && state.registry.get(first.agent)];
+  const task = first && state.tasks.get(first.task);
+  const agent = first && state.registry.get(first.agent);
   return task && agent && { task, agent };
 }
 

@@ -34,7 +34,8 @@ export const restsEnd: WorkInvariant = {
   name: 'rests-end',
   onState: ({ agents, rests }, state) =>
     firstFlaw(agents, ([id, { registration }]) => {
-      const [agent, { latestTs, spreadMs }] = [state.registry.get(id), rests.of(registration)];
+      const agent = state.registry.get(id);
+      const { latestTs, spreadMs } = rests.of(registration);
       const rest = agent && restAt(state, agent, Math.max(state.ts, latestTs + spreadMs));
       return rest && `${id} rests for ${rest.untilTs - state.ts} ms more, which no one has asked for`;
     }),

@@ -172,7 +172,8 @@ export const closedForAReason: WorkInvariant = {
   name: 'closed-for-a-reason',
   onState: (queueModel, state) =>
     firstFlaw(queueModel.live, (task) => {
-      const [stored, { ts }] = [state.tasks.get(task.id), state];
+      const stored = state.tasks.get(task.id);
+      const { ts } = state;
       if (stored?.state !== 'pending') return undefined;
       return firstFlaw(closedGates(state, stored, undefined, ts), (gate) =>
         unless(

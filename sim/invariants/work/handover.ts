@@ -82,7 +82,8 @@ type Checkpoint = Pick<CommandOf<'CheckpointTask'>, 'seq' | 'ref'>;
 
 /** Only the holder of a task or seat records a checkpoint. The newest one stays for the next holder ("Groups"). */
 export function checkpointsStay(): WorkInvariant {
-  const [ofTasks, ofSeats] = [new WeakMap<QueuedTask, Checkpoint>(), new Map<string, Checkpoint>()];
+  const ofTasks = new WeakMap<QueuedTask, Checkpoint>();
+  const ofSeats = new Map<string, Checkpoint>();
   const refusal = (next: Checkpoint & { readonly fence: number }, fence: number | undefined, last: Checkpoint | undefined) => {
     if (next.fence !== fence) return `checkpoint ${next.ref} has fence ${next.fence}, and the holder ${fence}`;
     return unless(last === undefined || next.seq > last.seq || next.ref === last.ref, () => `${next.ref} replaces ${last?.ref}`);

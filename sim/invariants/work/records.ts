@@ -38,7 +38,8 @@ export function withinIntake(): WorkInvariant {
     onEvent(queueModel, event, command) {
       if (event.kind !== 'queue' && (event.kind !== 'task' || queueModel.tasks.has(event.task))) return undefined;
       const { intake } = queueModel.queue(event.queue).settings;
-      const [rate, known] = [JSON.stringify(intake ?? null), taken.get(event.queue)];
+      const rate = JSON.stringify(intake ?? null);
+      const known = taken.get(event.queue);
       const times = known?.rate === rate && queueModel.version >= 5 ? known.times : [];
       taken.set(event.queue, { rate, times });
       if (event.kind === 'queue' || intake === undefined || isReadmission(command)) return undefined;
@@ -190,7 +191,8 @@ export function noDateIsSkipped(): WorkInvariant {
       if (command.op === 'DeleteSchedule') nextTs.delete(command.schedule);
       if (command.op === 'PutSchedule' && !nextTs.has(command.name)) nextTs.set(command.name, command.nextTs);
       if (command.op !== 'FireSchedule') return undefined;
-      const [dueTs, { atTs, dateTs }] = [nextTs.get(command.schedule), command];
+      const dueTs = nextTs.get(command.schedule);
+      const { atTs, dateTs } = command;
       nextTs.set(command.schedule, command.nextTs);
       const isRight = atTs === dueTs && (dateTs === undefined || command.nextTs === dateTs + 1000);
       return unless(isRight, () => `${dueTs} was due, ${atTs} is fired as ${dateTs}, and the next date is ${command.nextTs}`);
@@ -294,7 +296,8 @@ export function oneQueuePerKey(): WorkInvariant {
     name: 'one-queue-per-key',
     onCommand: (queueModel, command, effects) =>
       firstFlaw(submissionsIn(command), (submission) => {
-        const [rule, key] = [queueModel.rules.find((each) => fits(each, submission)), submission.options?.key];
+        const rule = queueModel.rules.find((each) => fits(each, submission));
+        const key = submission.options?.key;
         const event = effects.find((each) => each.kind === 'task' && each.task === submission.task);
         if (event?.kind !== 'task' || submission.queue !== undefined || rule === undefined || key === undefined) return undefined;
         const byKey = queues.get(rule) ?? new Map<string, string>();
@@ -309,7 +312,8 @@ export function oneQueuePerKey(): WorkInvariant {
 function fits({ when }: Rule, { type, swarm, options }: Submission): boolean {
   const values: Readonly<Record<string, string | undefined>> = { ...options?.labels, type, swarm };
   return Object.entries(when).every(([name, condition]) => {
-    const [value, pattern] = [values[name], typeof condition === 'string' ? condition.replaceAll('*', '.*') : condition.re];
+    const value = values[name];
+    const pattern = typeof condition === 'string' ? condition.replaceAll('*', '.*') : condition.re;
     return value !== undefined && new RegExp(`^(?:${pattern})$`).test(value);
   });
 }

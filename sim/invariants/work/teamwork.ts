@@ -95,7 +95,8 @@ export function messagesWait(): WorkInvariant {
     },
     afterCommand(queueModel, { index, limits: { maxUnread } }) {
       if (last?.op === 'ReadMessages') {
-        const [{ upTo }, { unread, dropped }] = [last, mailboxOf(last.agent)];
+        const { upTo } = last;
+        const { unread, dropped } = mailboxOf(last.agent);
         const left = unread.filter(({ number }) => number > upTo);
         mailboxes.set(last.agent, { unread: left, dropped: left.length < unread.length ? 0 : dropped });
       } else if (last?.op === 'SendMessage') {
@@ -114,7 +115,8 @@ export function messagesWait(): WorkInvariant {
     onState: ({ agents }, { messages }) =>
       firstFlaw(agents.keys(), (agent) => {
         const unread = messages.unreadOf(agent).map(({ number, text }) => ({ number, text }));
-        const [found, expected] = [{ unread, dropped: messages.mailboxOf(agent).dropped }, mailboxOf(agent)];
+        const found = { unread, dropped: messages.mailboxOf(agent).dropped };
+        const expected = mailboxOf(agent);
         const told = (mailbox: typeof expected): string => `${mailbox.unread.length} unread and ${mailbox.dropped} dropped`;
         return unless(
           JSON.stringify(found) === JSON.stringify(expected),

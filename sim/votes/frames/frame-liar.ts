@@ -41,8 +41,10 @@ export interface FrameLiarParts {
 /** Higher than every key generation and boot number of the member's own node. */
 const later = 2_000_000_000;
 const maxHeard = 64;
-/** For each epoch. */
-const [maxProposals, minAnnouncements] = [2, 2];
+// For each epoch.
+const maxProposals = 2;
+const minAnnouncements = 2;
+
 const someDigest = digest('5'.repeat(64));
 
 /**

@@ -13,7 +13,8 @@ const writes = 40;
  * itself. A single vote is too short for that: few of its pages are deleted, and none is copied.
  */
 export function checkJournalFuture(records: readonly VoteRecord[], random: Random): void {
-  const [paged, plain] = [new VoteDisk(), new VoteDisk()];
+  const paged = new VoteDisk();
+  const plain = new VoteDisk();
   const open = (): Journal => new Journal(paged.records, () => true);
   paged.write(records);
   let journal = open();

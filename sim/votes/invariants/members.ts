@@ -55,8 +55,10 @@ export class OneBallot implements VoteInvariant {
   readonly name = 'one-ballot';
 
   onSaved(member: MemberIndex, before: Memory | undefined, after: Memory): void {
-    const [ballot, expiry] = [before?.ballot?.ballot.choices, before?.expiry?.expiry.items];
-    const [laterBallot, laterExpiry] = [after.ballot?.ballot.choices, after.expiry?.expiry.items];
+    const ballot = before?.ballot?.ballot.choices;
+    const expiry = before?.expiry?.expiry.items;
+    const laterBallot = after.ballot?.ballot.choices;
+    const laterExpiry = after.expiry?.expiry.items;
     const isKept = ballot === undefined || (laterBallot !== undefined && equalBytes(ballot, laterBallot));
     hold(isKept, this.name, () => `member ${member} has two ballots`);
     const grows = expiry === undefined || (laterExpiry !== undefined && isWithin(expiry, laterExpiry));

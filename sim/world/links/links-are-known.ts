@@ -16,8 +16,10 @@ export interface LinkedWorld extends Pick<MachineWorld, 'queue' | 'observer' | '
 }
 
 const lookUs = 100_000;
-/** Time without a change after which a node knows its own links, and those of its side. */
-const [linksUs, sideUs] = [2_000_000, 4_000_000];
+/** The time without a change after which a node knows its own links. */
+const linksUs = 2_000_000;
+/** The same for the links of its whole side. */
+const sideUs = 4_000_000;
 /** A link that flaps is held for this long. A new node may report `suspect` for as long. */
 const holdMs = 10_000;
 /** Losses that are this far apart are no flapping. */
@@ -109,7 +111,10 @@ export class LinksAreKnown implements Invariant {
     const network = isDisturbed || machines.some(({ isWhole, isSlow }) => !isWhole || isSlow) ? undefined : this.#network();
     const heard = network?.members.map((id) => this.#running(id) && network.heardBy(id));
     const print = JSON.stringify([links.faultsBegun, counts.crashes, counts.pauses, observer.changeIndex, network?.voters, heard]);
-    if (print !== this.#print) [this.#print, this.#changedUs] = [print, nowUs];
+    if (print !== this.#print) {
+      this.#print = print;
+      this.#changedUs = nowUs;
+    }
     if (network === undefined) return;
     const running = network.members.flatMap((id) => this.#running(id)?.process ?? []);
     if (running.some((process) => network.heardBy(process.node.replica.id).some((peer) => this.#heldMs(process, peer) > -releaseMs)))
@@ -139,7 +144,8 @@ export class LinksAreKnown implements Invariant {
   }
 
   #arrives(from: NodeId, to: NodeId): boolean {
-    const [sender, receiver] = [this.#running(from), this.#running(to)];
+    const sender = this.#running(from);
+    const receiver = this.#running(to);
     if (sender?.process?.connections.hasMet(to) !== true || receiver?.process?.connections.hasMet(from) !== true) return false;
     return this.#world.network.isOpen(sender.index, receiver.index);
   }

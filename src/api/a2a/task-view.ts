@@ -35,7 +35,8 @@ const payloadSchema = z.object({ messageId: z.string(), parts: z.array(z.unknown
 export function a2aTask(task: Task, shows: { readonly history: boolean; readonly artifacts: boolean }): Record<string, unknown> {
   const { id, state, attempt } = task;
   const contextId = task.extras?.correlation ?? id;
-  const [text, about] = [remarkOn(task), { taskId: id, contextId }];
+  const text = remarkOn(task);
+  const about = { taskId: id, contextId };
   const message =
     text === undefined ? undefined : { messageId: `${id}.${attempt}.${state}`, ...about, role: 'ROLE_AGENT', parts: [{ text }] };
   const sent = shows.history ? payloadSchema.safeParse(shownJson(task.payload)).data : undefined;

@@ -63,14 +63,18 @@ export function batchView(node: Viewer, batch: StoredBatch): ViewOf<typeof batch
 function commonestErrorOf(node: Viewer, batch: StoredBatch) {
   const { tasks, batches } = node.state();
   const counts = new Map<string, number>();
-  let [most, commonest]: [number, { task: string; error: string; cause: string } | undefined] = [0, undefined];
+  let most: number = 0;
+  let commonest: { task: string; error: string; cause: string } | undefined = undefined;
   for (const id of batch.failures?.lastTasks ?? []) {
     const task = tasks.get(id);
     if (task?.error === undefined || batches.owning(task)?.id !== batch.id) continue;
     const cause = causeOf(task.error, 'failed');
     const count = (counts.get(cause) ?? 0) + 1;
     counts.set(cause, count);
-    if (count >= most) [most, commonest] = [count, { task: id, error: task.error, cause }];
+    if (count >= most) {
+      most = count;
+      commonest = { task: id, error: task.error, cause };
+    }
   }
   return commonest && { ...commonest, error: shortError(withoutColours(commonest.error).replaceAll(/\s+/g, ' ').trim()) ?? '' };
 }

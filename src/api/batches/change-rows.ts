@@ -35,9 +35,11 @@ export async function cancelRows(
   await read('linearizable');
   check({ batch: batchNamed(node, id).id });
   if (cursor === 0 && (queue ?? labels) === undefined) resultOf(await submit({ op: 'SteerBatch', batch: taskId(id), change: 'close' }));
-  const [batch, isChosen] = [batchNamed(node, id), rowTestFor(selection)];
+  const batch = batchNamed(node, id);
+  const isChosen = rowTestFor(selection);
   const open: Task[] = [];
-  let [last, examined] = [batch.submitted, 0];
+  let last = batch.submitted;
+  let examined = 0;
   for (const task of node.state().tasks.rowsFrom(batch, cursor + 1)) {
     if (!isTerminal(task.state) && task.state !== 'cancelling' && isChosen(task)) open.push(task);
     if (open.length < maxTasksPerCommand && ++examined < maxExamined) continue;

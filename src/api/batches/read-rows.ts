@@ -51,7 +51,8 @@ class RowWindow {
   }
 
   put(task: StoredTask, isArchived: boolean): void {
-    const [row, weight] = [rowOf(task) ?? 0, weightOfTask(task)];
+    const row = rowOf(task) ?? 0;
+    const weight = weightOfTask(task);
     this.#drop(row);
     this.rows.set(row, { task, isArchived, weight });
     this.#weight += weight;

@@ -37,7 +37,8 @@ export async function retryRows(
   request: RetryRowsRequest,
   context: RouteContext,
 ): Promise<ViewOf<typeof changedRowsAnswer>> {
-  const [{ states, row, from }, { submit }] = [request, context];
+  const { states, row, from } = request;
+  const { submit } = context;
   const index = await beginningOf(node, ['retry', id, request], context);
   const batch = batchNamed(node, id);
   const isChosen = rowTestFor(request);
@@ -48,7 +49,10 @@ export async function retryRows(
   const failureOf = (task: Task): FailedState | undefined => states.find((state) => state === task.state);
   const range = row === undefined ? { after: request.cursor, limit: Infinity } : { after: row - 1, limit: 1 };
   const { rows, last, gaps } = await readRows(node, batch, { ...range, isWanted: (task) => failureOf(task) !== undefined }, context);
-  const [unfinished, present, archived, leftOut]: [Task[], Task[], ArchivedRow[], RowOutcome[]] = [[], [], [], []];
+  const unfinished: Task[] = [];
+  const present: Task[] = [];
+  const archived: ArchivedRow[] = [];
+  const leftOut: RowOutcome[] = [];
   for (const [, { task, isArchived }] of [...rows].toSorted(([a], [b]) => a - b)) {
     if (!isChosen(task)) continue;
     if (!isTerminal(task.state)) unfinished.push(task);

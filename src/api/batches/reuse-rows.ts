@@ -14,8 +14,10 @@ import { readRows } from './read-rows.ts';
 // A client only suggests which earlier row each payload equals. The node compares the two and copies the result, so a
 // client can neither invent an answer nor take that of another question.
 
-/** Limits of one request. The client sends the remaining rows again. */
-const [maxReads, maxBytes, maxHeldText] = [32, 512 * 1024, 16 * 2 ** 20];
+// Limits of one request. The client sends the remaining rows again.
+const maxReads = 32;
+const maxBytes = 512 * 1024;
+const maxHeldText = 16 * 2 ** 20;
 
 /** The options that have an influence on an answer. */
 const comparedOptions = optionsWith('reuse', 'equal');
@@ -59,7 +61,9 @@ export class EarlierAnswers {
   ): Promise<{ readonly count: number; readonly reused: readonly ReusedAnswer[]; readonly models: readonly string[] }> {
     const reused: ReusedAnswer[] = [];
     const models: string[] = [];
-    let [count, reads, bytes] = [0, 0, 0];
+    let count = 0;
+    let reads = 0;
+    let bytes = 0;
     for (const [at, { payload, cells }] of rows.entries()) {
       const row = suggested[at] ?? 0;
       if (row > 0 && row <= this.#batch.submitted && !this.#rows.has(row)) {

@@ -100,7 +100,8 @@ export class Forwarder {
     if (signal.aborted) end();
     signal.addEventListener('abort', end);
     const cancel = withinMs === undefined ? () => {} : this.#ports.after(withinMs, end);
-    let [status, headers] = [200, {}];
+    let status = 200;
+    let headers = {};
     const onAnswer = (answer: HttpAnswer): void => {
       status = answer.status;
       headers = Object.fromEntries(Object.entries(answer.rawHeaders ?? {}).filter(([name]) => keptHeaders.test(name)));
@@ -205,7 +206,8 @@ async function textWithin({ keep, turn }: RouteContext, answer: HttpAnswer, isRe
   if (answer.body === null) return await answer.text();
   // Taken at once, or many answers would fill the room with their beginnings.
   const announced = Math.min(maxAnswerBytes, Number(answer.rawHeaders?.['content-length']) || 0);
-  let [arrived, kept] = [0, 0];
+  let arrived = 0;
+  let kept = 0;
   const count = (bytes: number): void => {
     if (bytes - kept <= smallAnswerBytes) return;
     keep(bytes - kept);

@@ -86,7 +86,8 @@ export const erasing: Way = async (call) => {
   const outcomes = await Promise.all(
     parts.filter((part) => part.ids.length > 0).map(({ cell, ...body }) => call.outcome(cell, object, { body })),
   );
-  const [failures, answers] = [failuresIn(outcomes), valuesIn(outcomes)];
+  const failures = failuresIn(outcomes);
+  const answers = valuesIn(outcomes);
   const worst = failures.find((why) => !isDefinite(why)) ?? failures[0];
   if (worst === undefined) return { body: withSums(answers, ['erased']) };
   throw answers.length === 0 ? new QuorateError(worst) : unfinished(outcomes, 'the other cells have erased theirs; repeat the request');

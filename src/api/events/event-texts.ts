@@ -19,7 +19,8 @@ export interface EventsText {
  */
 export function eventsText(events: readonly ToldEvent[], from: EventPlace, fits: (bytes: number) => boolean): EventsText {
   const pieces: Buffer[] = [];
-  let [place, length] = [from, 0];
+  let place = from;
+  let length = 0;
   let whole = { place, length, count: 0 };
   for (const [at, event] of events.entries()) {
     place = placeAfter(place, event);

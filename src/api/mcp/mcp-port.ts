@@ -60,7 +60,8 @@ export class McpPort {
       onCall: (tool, outcome) => node.onToolCall(tool, outcome),
     };
     const own = request.reply().request;
-    const [client, { socket }] = [request.by ?? sourceOf(own.ip), own.raw];
+    const client = request.by ?? sourceOf(own.ip);
+    const { socket } = own.raw;
     const count = (change: number): unknown => this.#ofConnection.set(socket, (this.#ofConnection.get(socket) ?? 0) + change);
     if ((this.#ofConnection.get(socket) ?? 0) >= maxOfConnection || !this.#open.take(client, 0))
       throw new QuorateError(failure('overloaded', 'this client has too many open MCP requests; wait for their answers'));

@@ -37,7 +37,8 @@ export class OwnRoutes {
   /** The cluster as the sender of this request may use it. */
   clusterFor(outer: RouteContext): McpCluster {
     const kept = new WeakMap<object, number>();
-    let [held, most] = [0, 0];
+    let held = 0;
+    let most = 0;
     return {
       // A call may ask other cells again and again. It keeps room for the most that its requests have held together.
       request: (method, path, request) => {
@@ -56,7 +57,8 @@ export class OwnRoutes {
       // A call holds what it has read while it waits, be it only for its next turn. Each has a copy of its own.
       keep(kind, value) {
         const text = JSON.stringify(value);
-        const [bytes, before] = [Buffer.byteLength(text) + parsedBytesOf(text), kept.get(kind) ?? 0];
+        const bytes = Buffer.byteLength(text) + parsedBytesOf(text);
+        const before = kept.get(kind) ?? 0;
         if (bytes - before <= smallBodyBytes) return;
         outer.keep(bytes - before);
         kept.set(kind, bytes);

@@ -20,7 +20,8 @@ class Sums {
   readonly usage = new Map<string, number>();
 
   add(task: Task): void {
-    const [counts, { state }] = [this.#counts, task];
+    const counts = this.#counts;
+    const { state } = task;
     if (state === 'succeeded' || state === 'dead' || state === 'cancelled' || state === 'expired') counts[state]++;
     if (task.assignedTs !== undefined) counts.ran++;
     counts.waitedMs += waitedMsOf(task) ?? 0;
@@ -89,6 +90,7 @@ function sumsAt<Key>(all: Map<Key, Sums>, key: Key): Sums {
 
 function keyOf(task: Task, by: string): string | undefined {
   if (by === 'queue' || by === 'type' || by === 'agent' || by === 'state') return task[by];
-  const [labels = {}, name] = [task.extras?.labels, by.slice('label:'.length)];
+  const labels = task.extras?.labels ?? {};
+  const name = by.slice('label:'.length);
   return Object.hasOwn(labels, name) ? labels[name] : undefined;
 }

@@ -50,8 +50,12 @@ export function cutOff(socket: Socket & { readonly parser?: Parser | null }): vo
   socket.destroy();
 }
 
-/** Approximate memory of a waiting request, of each name or value of a header, and of a chunk, besides their text. */
-const [requestBytes, textBytes, chunkBytes] = [2500, 32, 200];
+/** Approximate memory of a waiting request, besides its text. */
+const requestBytes = 2500;
+/** The same for each name or value of a header. */
+const textBytes = 32;
+/** The same for a chunk. */
+const chunkBytes = 200;
 /** So much may wait on a connection whatever the others have. */
 const minWaitingBytes = 8 * 1024;
 const shares = new WeakMap<Duplex, Share<string>>();
@@ -73,7 +77,9 @@ function shareOf(socket: Socket, room: Room<string>): Share<string> {
 function holdWaiting(request: IncomingMessage, room: Room<string>): () => void {
   const { socket, rawHeaders, url = '' } = request;
   const share = shareOf(socket, room);
-  let [isWaiting, heldBytes, heldItems] = [true, 0, 0];
+  let isWaiting = true;
+  let heldBytes = 0;
+  let heldItems = 0;
   const hold = (bytes: number): void => {
     if (!share.take(bytes)) return cutOff(socket);
     heldBytes += bytes;
@@ -93,10 +99,11 @@ function holdWaiting(request: IncomingMessage, room: Room<string>): () => void {
 }
 
 /**
- * Limit on the tiny chunks of a connection's bodies in one second. Node would read 350,000 of each connection in one
+ * Limit of the tiny chunks of a connection's bodies in one second. Node would read 350,000 of each connection in one
  * turn, also of bodies that no one wants.
  */
-const [maxTinyChunks, tinyChunkBytes] = [4096, 64];
+const maxTinyChunks = 4096;
+const tinyChunkBytes = 64;
 /** Tiny chunks that a body may have whatever other connections send: a small body is often a single one. */
 const freeChunks = 8;
 const tinyChunks = new WeakMap<object, { readonly second: number; count: number }>();

@@ -147,7 +147,8 @@ const weightOfEnd = (task: Task, full: boolean): number => itemText + (full ? we
 
 async function pageOfEnds(node: NodeService, scan: EndScan, limit: number, bounds: TokenBounds): Promise<ViewOf<typeof endsAnswer>> {
   const items: ViewOf<typeof endAnswer>[] = [];
-  let [weight, last] = [0, 0];
+  let weight = 0;
+  let last = 0;
   const take: EndVisitor = (end, sequel) => {
     const instructions = scan.full ? batchInstructions(node, end.task) : undefined;
     weight += weightOfEnd(end.task, scan.full) + instructionsLength(instructions);

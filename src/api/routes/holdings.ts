@@ -77,7 +77,8 @@ const maxSearched = 10_000;
 
 /** `upMs` is the silence of an agent that this node has not heard since it started. */
 function readyFor(node: NodeService, agent: Agent, upMs: number): string | undefined {
-  const [state, ts] = [node.state(), node.logTs()];
+  const state = node.state();
+  const ts = node.logTs();
   const { registry, tasks, queues } = state;
   const { items } = tasks.list({ state: 'pending', type: undefined, agent: undefined }, 0, maxSearched);
   const budget = { lookups: maxTakerLookups };
@@ -108,7 +109,8 @@ function readyFor(node: NodeService, agent: Agent, upMs: number): string | undef
 const maxLooked = 100;
 
 function newsOf(node: NodeService, agent: Agent, after: number): z.infer<typeof holdingsAnswer>['news'] {
-  const [{ id }, state] = [agent, node.state()];
+  const { id } = agent;
+  const state = node.state();
   const { tasks, messages } = state;
   const own = node.eventsAfter(after).filter((event) => 'agent' in event && event.agent === id);
   const begun = own.find((event) => event.kind === 'task' && event.state === 'running' && event.progress === undefined);

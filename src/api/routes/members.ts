@@ -261,7 +261,8 @@ const exchangeRoute = (node: NodeService): Route =>
     answers: { 200: membersAnswer },
     handle: async ({ body, by, submit, signal }) => {
       await node.readPoint('linearizable', { signal });
-      const [old, next] = [idOf(node, body.old), idOf(node, body.new)];
+      const old = idOf(node, body.old);
+      const next = idOf(node, body.new);
       if (old === next) throw new QuorateError(failure('invalid_argument', `body new: ${body.new} can't be exchanged for itself`));
       const isVoter = (id: NodeId): boolean => memberOf(node, id).voter;
       // If both have the same role, the leader says what is wrong.
@@ -317,7 +318,8 @@ function checkUnmoved(node: NodeService, { nodeId: id, http, peer }: MemberRecor
 /** Rejects swapped or equal names: the first is removed in any case, and for good. */
 async function checkReplacement(node: NodeService, signal: Interruption, old: string, next: NodeId): Promise<void> {
   await node.readPoint('linearizable', { signal });
-  const [leaving, coming] = [memberOf(node, old), memberOf(node, next)];
+  const leaving = memberOf(node, old);
+  const coming = memberOf(node, next);
   if (leaving.voter && !coming.voter) return;
   const wrong = leaving.voter ? `${coming.name} is a voter already` : `${leaving.name} is not a voter`;
   throw new QuorateError(failure('wrong_state', `${wrong}; name a voter and a learner, or remove the member`));

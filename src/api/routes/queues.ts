@@ -131,7 +131,8 @@ export const queueRoutes = (node: NodeService): Route[] => [
     answers: { 200: routeTestAnswer },
     handle: async ({ query: { consistency }, body: { id = '', labels, key, ...task }, read }) => {
       await read(consistency);
-      const [type, swarm] = [task.type ?? labels['type'] ?? '', task.swarm ?? labels['swarm']];
+      const type = task.type ?? labels['type'] ?? '';
+      const swarm = task.swarm ?? labels['swarm'];
       const { queue, rule } = routeOf(node.state(), { task: id, type, swarm, options: { labels, key } });
       return { body: { queue, rule: rule ?? null } };
     },
@@ -147,7 +148,8 @@ export function queueNamed(node: Pick<NodeService, 'state'>, name: string): Queu
 const rateView = (rate: Rate | undefined) => rate && { ...rate, burst: burstOf(rate) };
 
 function queueView(node: NodeService, queue: Queue): ViewOf<typeof queueAnswer> {
-  const [state, ts] = [node.state(), node.logTs()];
+  const state = node.state();
+  const ts = node.logTs();
   const { name, settings, pause, level } = queue;
   const { budget } = settings;
   const { waiting, held, byState } = state.tasks.of(name);

@@ -52,7 +52,8 @@ export const sessionRoutes = (node: NodeService): Route[] => [
     body: sessionBody,
     answers: { 200: lifeAnswer },
     handle: async ({ params: { id }, body: { ttlMs, ifVersion, ...body }, idempotencyKey, submit }) => {
-      const [key, value] = [sessionPrefix + id, JSON.stringify(body.data)];
+      const key = sessionPrefix + id;
+      const value = JSON.stringify(body.data);
       checkValueSize(key, value);
       const { index: version } = resultOf(await submit({ op: 'PutKey', key, value, ifVersion, ttlMs }, idempotencyKey));
       return { headers: indexHeader(version), body: { id, version, expiresInMs: ttlMs } };

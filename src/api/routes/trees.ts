@@ -14,8 +14,10 @@ import { TaskRecords } from '../past/task-records.ts';
 import { route, type Route } from '../route.ts';
 import { dateOf } from '../views.ts';
 
-/** Limits on each side of a task: of the tasks in an answer, and of the edges that are followed for it. */
-const [maxTasks, maxEdges] = [1000, 50_000];
+/** Limit of the tasks in an answer, on each side of a task. */
+const maxTasks = 1000;
+/** Limit of the edges that are followed for each side. */
+const maxEdges = 50_000;
 const maxListedEdges = 10_000;
 
 /** The graph around a task, in one request: a chain of 1,000 tasks would otherwise take 1,000, one after another. */

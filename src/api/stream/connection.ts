@@ -242,7 +242,8 @@ export class ClientConnection {
   #onMessage(data: unknown): void {
     this.#isHeard = true;
     this.#handovers.hear();
-    const [before, message] = [this.#newest, { data, arrived: this.#arrivals.take(), next: 0 }];
+    const before = this.#newest;
+    const message = { data, arrived: this.#arrivals.take(), next: 0 };
     this.#newest = message;
     if (before === undefined) {
       this.#oldest = message;
@@ -411,7 +412,8 @@ export class ClientConnection {
       case 'beats':
         return await this.#sharedBeats(id, r, check);
       case 'tbeat': {
-        const [task, fence] = [r.name(taskId), r.int()];
+        const task = r.name(taskId);
+        const fence = r.int();
         const report = taskReportIn(r);
         if (task !== undefined) checkCell(task, node.cells);
         if (this.#caller.id !== undefined && lacksAssignment(node, fence)) await node.readPoint('linearizable');
@@ -472,7 +474,9 @@ export class ClientConnection {
   /** A `tail` has a signal, and waits for a step after `from`. */
   async #steps(id: number, r: FieldReader, check: (subject?: Subject) => void, signal: AbortSignal | undefined): Promise<unknown> {
     const node = this.#node;
-    const [task, fence, from] = [r.name(taskId), r.int(), r.int()];
+    const task = r.name(taskId);
+    const fence = r.int();
+    const from = r.int();
     if (task === undefined) return check();
     checkCell(task, node.cells);
     await knowAssignment(node, fence);

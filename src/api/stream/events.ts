@@ -88,7 +88,8 @@ export class EventFeed {
   /** Sends the next part of the past and returns its approximate size. */
   goOn(): number {
     const past = this.#wanted(this.#node.eventsAfter(this.#place.index, this.#place.ts));
-    let [count, bytes] = [0, 0];
+    let count = 0;
+    let bytes = 0;
     for (const event of past) {
       const next = past[++count];
       bytes += eventBytes + sizeOf(event);

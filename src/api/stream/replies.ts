@@ -12,7 +12,8 @@ const maxUnsentWhenFull = 256 * 1024;
  * Unsent bytes beyond which large replies are built only as the client reads them: thousands of replies with one large
  * value must not be in memory at once.
  */
-const [maxAheadBytes, aheadPauseMs] = [4 * 1024 * 1024, 50];
+const maxAheadBytes = 4 * 1024 * 1024;
+const aheadPauseMs = 50;
 /** Approximate size of the largest reply. There must be room for one before it is built. */
 const maxReplyBytes = 1024 * 1024;
 /** One for all: a stream may close on thousands of requests, and a stack for each would delay heartbeats. */

@@ -39,15 +39,19 @@ export const maxRequests = 65_536;
 const maxMessageValues = 300_000;
 /** Approximate memory of a value. It may take one byte in the message. */
 const valueBytes = 32;
-/** Prices of a write, counted in values: to decode and check it, and for each of its bytes. */
-const [writePrice, writtenBytePrice] = [20, 1 / 16];
+/** The price of decoding and checking a write, counted in values. */
+const writePrice = 20;
+/** The price of each byte of a write. */
+const writtenBytePrice = 1 / 16;
 /** The price of each command in a batch. */
 const batchedPrice = 5;
 
 /** Approximate memory of a request in flight besides its arguments. */
 const requestBytes = 2048;
-/** Size of arguments that take as long as another request. Heartbeats may go on to the leader and into the gossip. */
-const [requestSize, beatsSize] = [64, 16];
+/** The size of arguments that take as long as another request. */
+const requestSize = 64;
+/** The same for heartbeats, which may go on to the leader and into the gossip. */
+const beatsSize = 16;
 
 /** The part of the room for messages that one of them takes. */
 export interface Arrived {
@@ -239,7 +243,8 @@ function reportIn(r: FieldReader): HeardReport {
 
 /** The fields of a `tbeat` after the fence. */
 export function taskReportIn(r: FieldReader): TaskReport {
-  const [progress, usage] = [r.optional(() => r.number(-maxProgress, maxProgress)), readUsage(r)];
+  const progress = r.optional(() => r.number(-maxProgress, maxProgress));
+  const usage = readUsage(r);
   const note = r.optional(() => r.text(maxProgressNoteLength));
   const output = r.optional(() => ({ text: r.text(maxOutputBytes), offset: r.optional(() => r.int(0, maxOutputOffset)) }));
   return { progress, usage, note, output };

@@ -116,7 +116,8 @@ export function answerPings(client: Pick<WebSocket, 'pong'> & { on(event: 'ping'
   let newest: string | undefined;
   const send = (): void => {
     const data = newest;
-    [isSending, newest] = [data !== undefined, undefined];
+    isSending = data !== undefined;
+    newest = undefined;
     if (data !== undefined) client.pong(Buffer.alloc(data.length, data, 'latin1'), false, send);
   };
   client.on('ping', (data) => {

@@ -42,7 +42,8 @@ export class WebSocketFrames {
   /** Returns true if the frame ends a message. */
   #endFrame(): boolean {
     const flags = this.#header.readUInt8(0);
-    const [isControl, isFinal] = [(flags & 0x08) !== 0, (flags & 0x80) !== 0];
+    const isControl = (flags & 0x08) !== 0;
+    const isFinal = (flags & 0x80) !== 0;
     this.#headerBytes = 0;
     if (!isControl) this.fragments = isFinal ? 0 : this.fragments + 1;
     return isFinal && !isControl;

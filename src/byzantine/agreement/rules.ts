@@ -126,10 +126,13 @@ export function acceptedIn(statements: Statements, sizes: GroupSizes, view: numb
 export function decisions(statements: Statements, sizes: GroupSizes, known?: Value): Value[] {
   const values = known === undefined ? [] : [known];
   // Members mostly report the same value, so it is counted once.
-  let [tried, triedView, triedWord]: [Value | undefined, number, Value | undefined] = [undefined, 0, undefined];
+  let tried: Value | undefined = undefined;
+  let triedView: number = 0;
+  let triedWord: Value | undefined = undefined;
   const tryVote = (view: number, value: Value | undefined): void => {
     if (value === undefined || values.includes(value) || (value === tried && view === triedView)) return;
-    [tried, triedView] = [value, view];
+    tried = value;
+    triedView = view;
     if (isAccepted(statements, sizes, view, 3, value)) values.push(value);
   };
   for (const s of statements) {

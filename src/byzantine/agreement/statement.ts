@@ -132,7 +132,8 @@ export function regressionOf(before: Statement, after: Statement): string | unde
     if (!isSameView && !isKept(before.frozen[phase], last)) return 'a frozen vote was lost';
   }
   for (const phase of [0, 1] as const) {
-    const [earlier, later] = [before.previous[phase], after.previous[phase]];
+    const earlier = before.previous[phase];
+    const later = after.previous[phase];
     if (isSameView ? !isSameVote(earlier, later) : !isKept(earlier, later)) return 'a previous vote was lost';
   }
   return undefined;

@@ -53,10 +53,14 @@ export class Tally {
    */
   byBallots(item: number): number | undefined {
     const { n, options, minSupport } = this.#motion;
-    let [best, bestSupport] = [0, 0];
+    let best = 0;
+    let bestSupport = 0;
     for (let option = 0; option < options; option++) {
       const support = this.#support[item * options + option] ?? 0;
-      if (support > bestSupport) [best, bestSupport] = [option, support];
+      if (support > bestSupport) {
+        best = option;
+        bestSupport = support;
+      }
     }
     if (bestSupport >= minSupport) return best;
     return bestSupport + n - this.#ballots < minSupport ? split : undefined;

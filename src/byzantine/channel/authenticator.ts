@@ -129,7 +129,8 @@ export class Authenticator {
     const { verify, configuration, self } = this.#options;
     const signed = decodeAnnouncement(bytes);
     const index = configuration.members.findIndex(({ nodeId }) => nodeId === signed?.announcement.nodeId);
-    const [member, peer] = [configuration.members[index], this.#peers[index]];
+    const member = configuration.members[index];
+    const peer = this.#peers[index];
     if (signed === undefined || member === undefined || peer === undefined || index === self) return 'refused';
     const { announcement } = signed;
     if (announcement.cluster !== configuration.cluster) return 'refused';

@@ -39,7 +39,8 @@ function readEvidence(reader: ByteReader): Evidence {
     return { kind: 'double_expiry', ...about, first: readSignedExpiry(reader), second: readSignedExpiry(reader) };
   if (kind === numbers.double_attestation)
     return { kind: 'double_attestation', ...about, first: readSignedAttestation(reader), second: readSignedAttestation(reader) };
-  const [before, after] = [readStatement(reader), readStatement(reader)];
+  const before = readStatement(reader);
+  const after = readStatement(reader);
   // The reason is derived from the statements, not sent.
   const why = regressionOf(before, after);
   if (why === undefined) reader.fail();

@@ -186,13 +186,15 @@ export const decodeRecord = (bytes: Uint8Array): FrameRecord | undefined => deco
 export function packRecords(records: readonly Uint8Array[]): Uint8Array[] {
   const payloads: Uint8Array[] = [];
   let writer = new ByteWriter();
-  let [count, bytes] = [0, 0];
+  let count = 0;
+  let bytes = 0;
   for (const record of records) {
     assert(record.length + 4 <= maxPayloadBytes, 'a record fits a frame');
     if (count === maxRecords || bytes + 4 + record.length > maxPayloadBytes) {
       payloads.push(writer.finish());
       writer = new ByteWriter();
-      [count, bytes] = [0, 0];
+      count = 0;
+      bytes = 0;
     }
     writer.bytes32(record);
     count++;

@@ -120,7 +120,9 @@ class BulkSubmission {
 
   /** Retries while the cluster is overloaded, as long as it takes some of the tasks. */
   async #onRefused(item: Item, error: unknown): Promise<void> {
-    const [{ surroundings, closed }, { timeoutMs, signal }, { startMs = 0, at }] = [this.#parts, this.#options, item];
+    const { surroundings, closed } = this.#parts;
+    const { timeoutMs, signal } = this.#options;
+    const { startMs = 0, at } = item;
     const why = error instanceof QuorateError ? error.failure : failure('invalid_argument', String(error));
     const pauseMs = retryPauseMs(whileOverloaded, ++item.tries);
     const endMs = Math.max(startMs, this.#acceptedMs) + timeoutMs;

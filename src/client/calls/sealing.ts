@@ -61,7 +61,8 @@ interface SealKeys extends List<SealKeyRecord> {
 const minMembers = 4;
 /** How long the members' shares can be fetched after the approval. */
 const forMs = 60_000;
-const [tries, pauseMs] = [50, 200];
+const tries = 50;
+const pauseMs = 200;
 /** Nodes that don't answer in this time are not asked for the epoch. */
 const epochTimeoutMs = 3000;
 /** Longest wait for a vote in one request. */

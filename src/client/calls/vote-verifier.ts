@@ -38,7 +38,8 @@ export class VoteVerifier {
   }
 
   #verdictOn(given: CertificateDocument): Verdict {
-    const [document, nowMs] = [this.#valid.get(given.id), Date.now()];
+    const document = this.#valid.get(given.id);
+    const nowMs = Date.now();
     if (document !== undefined && nowMs <= document.notAfterMs) return { valid: true, document };
     const verdict = this.#verify(JSON.stringify(given), { ...this.#epochs, nowMs });
     if (verdict.valid) this.#valid.set(verdict.document.id, verdict.document);

@@ -40,7 +40,8 @@ export function contextsPath(env: Environment): string | undefined {
 
 /** Reads the named clusters and the name of the default one. @throws SettingsError if the file is invalid. */
 export function readContexts(env: Environment): KnownClusters {
-  const [path, none] = [contextsPath(env), { current: devName, clusters: {} }];
+  const path = contextsPath(env);
+  const none = { current: devName, clusters: {} };
   try {
     return path === undefined ? none : checkedContexts(JSON.parse(settingsText(path)));
   } catch (error) {

@@ -119,7 +119,8 @@ export class ClientCells {
 
   /** Gives a task without an id one of its cell: that of its predecessors or its idempotency key, if it has any. */
   placed(command: CommandOf<'SubmitTask'>, drawn: string, idempotencyKey: string | undefined): SingleCommand {
-    const [home, after] = [this.home, command.options?.after];
+    const home = this.home;
+    const after = command.options?.after;
     if (home === undefined || (after ?? idempotencyKey) === undefined) return command;
     const cell = { ...home, number: cellOfSubmission({ after }, idempotencyKey, home) };
     return { ...command, task: taskNamed(drawnId(drawn, cell, after)) };

@@ -39,7 +39,10 @@ export async function* eventsOf(
       for (const event of events.filter(isEvent)) {
         waiting.push(event);
         // A gap leads back if the log is that of another cluster.
-        if (event.index > index || event.kind === 'gap') [index, ts] = [event.index, 0];
+        if (event.index > index || event.kind === 'gap') {
+          index = event.index;
+          ts = 0;
+        }
         if (event.index === index && isNoticed(event) && 'ts' in event) ts = event.ts;
       }
       if (waiting.length >= maxWaiting) pause();

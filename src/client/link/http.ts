@@ -13,8 +13,10 @@ import { proofSilenceMs, withoutLateProofs } from './late-proofs.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Nodes, noNodeLeft } from './nodes.ts';
 
-/** Most requests in flight, and most that wait at a node: a process may have only 1024 open files. */
-const [maxCalls, maxWaits] = [64, 256];
+/** Limit of the requests in flight. A process may have only 1024 open files. */
+const maxCalls = 64;
+/** Limit of the requests that wait at a node. */
+const maxWaits = 256;
 /** A node sends a comment every 15 s while there are no events. */
 const eventSilenceMs = 35_000;
 /** The pause before a wait or a reader of events goes on at the next node. */
@@ -25,8 +27,9 @@ const maxLookMs = 5000;
 const maxShares = 10;
 /** How many consecutive failures end an event stream that has opened. For a minute, all nodes may be restarting. */
 const absences = 60_000 / resumeMs;
-/** Before a download begins, the node may have to write a snapshot of a large state. */
-const [downloadAnswerMs, downloadSilenceMs] = [120_000, 60_000];
+// Before a download begins, the node may have to write a snapshot of a large state.
+const downloadAnswerMs = 120_000;
+const downloadSilenceMs = 60_000;
 
 /** How many consecutive failures end an event stream. */
 interface Tries {

@@ -22,8 +22,9 @@ interface StreamHandlers {
 
 /** How long the node may take to complete the closing handshake. */
 const goodbyeMs = 500;
-/** A message is on its way while it arrives at this speed, with pauses up to this long. */
-const [minBytesPerMs, maxGapMs] = [5, 2000];
+// A message is on its way while it arrives at this speed, with pauses up to this long.
+const minBytesPerMs = 5;
+const maxGapMs = 2000;
 
 /**
  * One WebSocket to one node. Requests made in the same turn of the event loop are sent together, in as few messages as

@@ -11,8 +11,10 @@ import { Nodes } from './nodes.ts';
 import { secureFetch } from './secure-fetch.ts';
 import { afterList, hasLeft, type LearnedVoters, type SignedVoters, type VoterMemory } from './voter-list.ts';
 
-/** The pause between two looks at the list. A cluster that is growing may lose its first machine right afterwards. */
-const [usualPauseMs, growingPauseMs] = [3000, 1000];
+/** The pause between two looks at the list. */
+const usualPauseMs = 3000;
+/** The pause while a cluster grows, because it may lose its first machine right afterwards. */
+const growingPauseMs = 1000;
 /** The same for a client whose stream tells it of each change. Its looks are only a reserve. */
 const reservePauseMs = 60_000;
 /** The least pause of a client that looks seldom, and up to twice as much. Each look costs the node a signature. */
@@ -149,7 +151,8 @@ export class VoterDirectory {
   /** The voters that may stand in. The one that answered last comes last, so that searches take them in turn. */
   get #reserve(): readonly string[] {
     if (this.#learned === undefined || this.#isOver) return [];
-    const [{ endpoints }, { voters, heirs, answered }] = [this.#options, this.#learned];
+    const { endpoints } = this.#options;
+    const { voters, heirs, answered } = this.#learned;
     const scheme = endpoints.some((url) => url.startsWith('https:')) ? /^https:/ : /^https?:/;
     const isLocal = (url: string): boolean => isLoopback(new URL(url).hostname);
     // A proxy may lead to another node by now, so the endpoints that were dropped are candidates too.
@@ -246,7 +249,8 @@ export class VoterDirectory {
   }
 
   #learn(list: SignedVoters, { provenAt, answered = this.#learned?.answered ?? provenAt ?? '' }: ListSource): void {
-    const [before, givenBefore] = [this.#learned, this.given];
+    const before = this.#learned;
+    const givenBefore = this.given;
     const learned = { ...afterList(before, list, provenAt, this.#options.endpoints), answered };
     this.#learned = learned;
     // The index alone rises with every write to the cluster.

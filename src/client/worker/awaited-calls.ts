@@ -40,7 +40,8 @@ class WatchedPromise<Value> extends Promise<Value> {
   constructor(source: Promise<Value>, onAwaited: (source: Promise<unknown>) => void) {
     super((resolve, reject) => void source.then(resolve, reject));
     void super.then(undefined, ignore);
-    [this.#source, this.#onAwaited] = [source, onAwaited];
+    this.#source = source;
+    this.#onAwaited = onAwaited;
   }
 
   // oxlint-disable-next-line unicorn/no-thenable -- it is a promise

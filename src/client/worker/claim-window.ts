@@ -3,8 +3,9 @@ import type { QuorateClient } from '../client.ts';
 import { Lane } from '../lane.ts';
 import type { ClaimedTask, ClaimOptions } from '../types.ts';
 
-/** If a fast link falls to 0.5 Mbit/s, the most still arrives within half of the default lease. */
-const [least, most] = [64 * 1024, 256 * 1024];
+const least = 64 * 1024;
+/** If a fast link falls to 0.5 Mbit/s, this many bytes still arrive within half of the default lease. */
+const most = 256 * 1024;
 const quickMs = 500;
 
 const lanes = new WeakMap<QuorateClient, Lane[]>();

@@ -53,8 +53,10 @@ type Duty = { readonly is: 'working' } | { readonly is: 'drained'; readonly canc
 const drainMs = 1000;
 /** How long it tries to deregister, at most. The client's own timeout may be endless. */
 const deregisterMs = 10_000;
-/** How often a worker tries to get a session, and the pause between two tries. */
-const [maxSessionTries, sessionPauseMs] = [30, 2000];
+/** The number of a worker's tries to get a session. */
+const maxSessionTries = 30;
+/** The pause between two tries. */
+const sessionPauseMs = 2000;
 
 /**
  * The only owner of a worker's agent in one cell: it registers, obeys the answers to heartbeats, registers again if the

@@ -17,8 +17,10 @@ const retries: Backoff = { firstMs: 250, maxMs: 2000 };
 const minPatienceMs = 60_000;
 /** How long a report waits at least for the last output before it. */
 const minOutputMs = 1000;
-/** An outcome waits so long for output that needs many heartbeats, unless one of them shows that the link is slow. */
-const [catchUpMs, slowPieceMs] = [10_000, 1000];
+/** The time for which an outcome waits for output that needs many heartbeats. */
+const catchUpMs = 10_000;
+/** A heartbeat that takes this long shows that the link is slow. The outcome then waits no longer. */
+const slowPieceMs = 1000;
 /** Least time between two uploads of a handler's output. A worker that crashes loses what it has written since. */
 const outputEveryMs = 250;
 

@@ -2,11 +2,10 @@ import { ByteLane, type LanePlace } from './byte-lane.ts';
 import type { QuorateClient } from '../client.ts';
 import type { Surroundings } from '../surroundings.ts';
 
-/**
- * The slowest link carries the least well within a third of the default lease. If a fast link falls to 0.5 Mbit/s, the
- * most still leaves within half of it.
- */
-const [least, most] = [32 * 1024, 256 * 1024];
+/** The slowest link carries this many bytes well within a third of the default lease. */
+const least = 32 * 1024;
+/** If a fast link falls to 0.5 Mbit/s, this many bytes still leave within half of the default lease. */
+const most = 256 * 1024;
 /** Bytes of a report beside its text. */
 export const commandBytes = 96;
 const windowMs = 1000;

@@ -310,12 +310,14 @@ export class StepRunner {
     const { surroundings } = this.#parts.client;
     if (typeof run !== 'function') throw new FatalTaskError(`step ${name} needs a function: ctx.step(name, () => …)`);
     const policy = fatalIfThrown(`step ${name}`, () => retryPolicyOf(options));
-    const [beganMs, { seen }] = [surroundings.now(), this.#order];
+    const beganMs = surroundings.now();
+    const { seen } = this.#order;
     // A limiter calls its next step while the error of its last is still on its way out of the handler.
     if (this.#logbook.hasFailedStep) await this.#order.nextTurn();
     const texts = await this.#attemptAll(name, run, policy);
     if (texts === undefined) return released;
-    const [ms, note] = [Math.round(surroundings.now() - beganMs), this.notes.get(name)];
+    const ms = Math.round(surroundings.now() - beganMs);
+    const note = this.notes.get(name);
     const { value, error } = texts;
     return { value, error, position: await this.#writer.append({ op: 'SaveStep', name, value, error, ms, note }, seen) };
   }

@@ -87,7 +87,8 @@ export class TaskNews {
     // So would half of a surrogate pair, as `slice` may leave of an emoji.
     const note = typeof given === 'string' ? given.slice(0, maxProgressNoteLength).replaceAll(/\p{Cs}/gu, '\uFFFD') : undefined;
     if (!(Math.abs(progress) <= maxProgress) || (progress === this.#progress && note === this.#note)) return;
-    [this.#progress, this.#note] = [progress, note];
+    this.#progress = progress;
+    this.#note = note;
     this.#changes++;
   }
 

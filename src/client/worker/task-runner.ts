@@ -357,7 +357,8 @@ export class TaskRunner {
 
   #tick(nowMs: number, lateMs: number): boolean {
     const { client, isLeaving, onBehind, onChange } = this.#parts;
-    const [inLine, busy] = [this.#line.size, this.#slots.size];
+    const inLine = this.#line.size;
+    const busy = this.#slots.size;
     const waiting = [...this.#line].filter(({ phase }) => phase.is === 'waiting');
     for (const attempt of new Set([...this.#runs.attempts((run) => !this.#canSkipTick(run, nowMs)), ...this.#slots.keys(), ...waiting])) {
       this.#leases.tick(attempt, nowMs, lateMs);

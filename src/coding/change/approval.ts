@@ -19,7 +19,8 @@ const afterRefusal: Backoff = { firstMs: 5000, maxMs: 3_600_000 };
 export async function checkVoting(client: QuorateClient, signal: AbortSignal): Promise<void> {
   await client.votes.checkRights({ signal });
   const { members } = await client.status({ signal });
-  const [voters, learner] = [members.filter(({ voter }) => voter).length, members.find(({ voter }) => !voter)];
+  const voters = members.filter(({ voter }) => voter).length;
+  const learner = members.find(({ voter }) => !voter);
   const more = voters === 3 && learner !== undefined ? `run \`quorate member promote ${learner.name}\`` : 'add nodes';
   const next = `${more}, or leave out --vote and use \`quorate task review\``;
   if (faultTolerance(voters) === 0) throw new SetupError(`--vote needs at least 4 voters; this cluster has ${voters}`, next);

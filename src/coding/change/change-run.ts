@@ -58,7 +58,9 @@ export class ChangeRun {
 
   constructor(parts: ChangeParts, execution: Execution, opened: ChangeWorkspace) {
     const { progress } = opened;
-    [this.#parts, this.#execution, this.#opened] = [parts, execution, opened];
+    this.#parts = parts;
+    this.#execution = execution;
+    this.#opened = opened;
     this.#revision = revisionOf(execution.task);
     const ref = saveRef(opened.origin.worktree, execution.context.fence);
     this.#keeper = new ProgressKeeper({ execution, snapshots: opened.snapshots, remote: parts.repository.target, ref }, progress);
@@ -245,7 +247,8 @@ export class ChangeRun {
     await this.#keeper.save();
     if (this.#execution.context.signal.aborted || error instanceof WorkerUnavailableError) return;
     const { git } = this.#parts.repository;
-    const [{ commit }, last] = [this.#keeper.progress, this.#verdict];
+    const { commit } = this.#keeper.progress;
+    const last = this.#verdict;
     const verdict = last !== undefined && (await changedPaths(git, last.commit, commit)).length === 0 ? last : undefined;
     const { facts, patch } = await this.#changeOf(verdict?.commit ?? commit, verdict);
     await this.#handIn(facts, patch, verdict);
@@ -253,7 +256,8 @@ export class ChangeRun {
 
   async #changeOf(commit: string, verdict: Verdict | undefined): Promise<{ readonly facts: Change } & Pick<Diff, 'patch'>> {
     const { repository } = this.#parts;
-    const [{ worktree }, base] = [this.#opened.origin, this.#base];
+    const { worktree } = this.#opened.origin;
+    const base = this.#base;
     const check =
       verdict?.command === undefined
         ? undefined

@@ -37,7 +37,9 @@ export class WorkspaceOpener {
 
   constructor(parts: ChangeParts, execution: Execution, origin: Origin) {
     const { task, context } = execution;
-    [this.#parts, this.#execution, this.#origin] = [parts, execution, origin];
+    this.#parts = parts;
+    this.#execution = execution;
+    this.#origin = origin;
     this.#holder = { task: `${task.id}/${task.createdIndex}`, fence: context.fence };
     this.worktree = new Worktree(parts.repository, origin.worktree, this.#holder);
     this.#workspace = workspaceIn(parts, this.worktree, origin.commit);
@@ -45,7 +47,9 @@ export class WorkspaceOpener {
 
   /** Takes the worktree's lock. The caller releases it, also after an error. */
   async open(): Promise<ChangeWorkspace> {
-    const [{ checkpoint, note }, { worktree }, origin] = [this.#execution, this, this.#origin];
+    const { checkpoint, note } = this.#execution;
+    const { worktree } = this;
+    const origin = this.#origin;
     await this.#lock();
     const saved = checkpoint.read('change', progressSchema);
     const { user, session } = (await worktree.record()) ?? {};
@@ -107,7 +111,9 @@ export class WorkspaceOpener {
 
   /** Makes the worktree with the files of a commit, and runs the setup. */
   async #build(commit: string): Promise<Baseline> {
-    const [{ setup, setupFiles }, { note }, base] = [this.#parts.options, this.#execution, this.#origin.commit];
+    const { setup, setupFiles } = this.#parts.options;
+    const { note } = this.#execution;
+    const base = this.#origin.commit;
     const { files } = this.#snapshots(bareBaseline);
     const end = await despitePauses<CommandEnd>(this.#execution, async () => {
       await this.worktree.create(base);

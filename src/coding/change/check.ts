@@ -46,7 +46,8 @@ async function objectionTo(
   { origin, snapshots, workspace }: ChangeWorkspace,
   commit: string,
 ): Promise<string | undefined> {
-  const [{ git }, { commit: base, conflicts = [] }] = [repository, origin];
+  const { git } = repository;
+  const { commit: base, conflicts = [] } = origin;
   const touched = protect.length === 0 ? [] : await changedPaths(git, base, commit, '--', ...pathspecsOf(protect));
   if (touched.length > 0) return `protected files must be as in commit ${base.slice(0, 12)}, but these differ: ${someOf(touched)}`;
   const nested = [

@@ -2,8 +2,10 @@ import { randomInt } from 'node:crypto';
 import { createServer } from 'node:net';
 import { codeOf } from '../../core/errors.ts';
 
-/** Blocks of ten ports, below those that Linux and macOS give to outgoing connections. */
-const [firstPort, blockSize, blocks] = [20_000, 10, 1200];
+// Blocks of ten ports, below those that Linux and macOS give to outgoing connections.
+const firstPort = 20_000;
+const blockSize = 10;
+const blocks = 1200;
 
 const leased = new Set<number>();
 

@@ -35,7 +35,8 @@ export async function prepareChanges(
   ownEnv = host.env,
 ): Promise<ChangeParts> {
   const { env, log } = host;
-  const [start, repository] = [await realpath(folder), await openRepository(folder, options, ownEnv, host.secrets)];
+  const start = await realpath(folder);
+  const repository = await openRepository(folder, options, ownEnv, host.secrets);
   const subfolder = await subfolderOf(repository, start, options.dir);
   await refuseCheckoutsCode({ options, repository }, env);
   const sandbox = options.sandbox && (await openSandbox(options.sandbox, repository, env, driver.tool));
@@ -99,7 +100,8 @@ async function tryHead(parts: ChangeParts, host: ExecutorHost): Promise<void> {
   const { setup, check } = parts.options;
   if ((setup ?? check) === undefined) return;
   const { commit } = await parts.repository.head();
-  const [commands, base] = [[setup && '--setup', check && '--check'].filter(Boolean).join(' and '), `the base ${commit.slice(0, 12)}`];
+  const commands = [setup && '--setup', check && '--check'].filter(Boolean).join(' and ');
+  const base = `the base ${commit.slice(0, 12)}`;
   host.log(`trying ${commands} on ${base}`);
   await host.prepareAccess?.();
   const outcome = await withPort((port) => tryBase(parts, { host, env: changeEnv(host.env, port), ended: host.stop }, commit, 'check'));

@@ -52,7 +52,10 @@ export class CiFailures {
   readonly #logs = new Map<number, string>();
 
   constructor(kind: 'github' | 'gitea', http: ForgeHttp, pageSize: string, log: (text: string) => void) {
-    [this.#kind, this.#http, this.#pageSize, this.#log] = [kind, http, pageSize, log];
+    this.#kind = kind;
+    this.#http = http;
+    this.#pageSize = pageSize;
+    this.#log = log;
   }
 
   /** Empty if nothing has failed. */

@@ -58,8 +58,13 @@ const githubApiVersion = '2022-11-28';
 const fullPage = 50;
 
 const redirects: ReadonlySet<number> = new Set([301, 302, 307, 308]);
-const [maxRedirects, maxAnswerBytes, maxFileEndBytes] = [5, 64 * 2 ** 20, 256 * 1024];
-const [timeoutMs, outageMs, unnamedLimitMs, maxKeptPages] = [30_000, 5000, 60_000, 1000];
+const maxRedirects = 5;
+const maxAnswerBytes = 64 * 2 ** 20;
+const maxFileEndBytes = 256 * 1024;
+const timeoutMs = 30_000;
+const outageMs = 5000;
+const unnamedLimitMs = 60_000;
+const maxKeptPages = 1000;
 
 /** JSON requests below the URL of one repository, as GitHub and Gitea both take them. */
 export class ForgeHttp {
@@ -164,7 +169,8 @@ export class ForgeHttp {
   }
 
   #onMoved(answering: string, path: string): void {
-    const [[place = ''], [rest = '']] = [answering.split('?'), path.split('?')];
+    const [place = ''] = answering.split('?');
+    const [rest = ''] = path.split('?');
     const url = place.slice(0, place.length - rest.length);
     if (!place.endsWith(rest) || url === this.#url || !/\/(repos\/[^/]+\/[^/]+|repositories\/\d+)$/.test(url)) return;
     this.#access.log(`the repository ${this.#url} has moved to ${url}, which is used from now on`);

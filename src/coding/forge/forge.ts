@@ -62,7 +62,9 @@ export class Forge {
   readonly #comments = new Map<number, { readonly at: string; readonly found: readonly ForgeFeedback[] }>();
 
   constructor(kind: 'github' | 'gitea', http: ForgeHttp, log: (text: string) => void) {
-    [this.#kind, this.#http, this.#log] = [kind, http, log];
+    this.#kind = kind;
+    this.#http = http;
+    this.#log = log;
     this.#pageSize = kind === 'github' ? 'per_page=100' : 'limit=50';
     this.#ci = new CiFailures(kind, http, this.#pageSize, log);
   }
@@ -109,7 +111,8 @@ export class Forge {
     const known = this.#comments.get(number);
     if (known?.at === at) return known.found;
     const isSettled = this.#http.dateMs - Date.parse(at) >= settledMs;
-    const [found, rights]: [ForgeFeedback[], Map<string, boolean>] = [[], new Map()];
+    const found: ForgeFeedback[] = [];
+    const rights: Map<string, boolean> = new Map();
     for (const { kind, id, body, user, path, diff_hunk: hunk } of await this.#remarksOn(number)) {
       // A page doesn't show these, so a writer who quotes a stranger hasn't read them.
       const said = body?.replaceAll(/<!--.*?(-->|$)/gs, '').trim();

@@ -51,7 +51,8 @@ export function repositoryUrlOf({ kind, url }: ForgeOptions, remote: string, rea
 async function candidatesOf(options: ForgeOptions, repository: Repository, env: Environment): Promise<string[]> {
   const { sshHost } = partsOf(repository.name);
   const real = options.url === undefined && sshHost !== undefined ? await hostBehind(sshHost, repository, env) : undefined;
-  const [written, resolved] = [repositoryUrlOf(options, repository.name), repositoryUrlOf(options, repository.name, real)];
+  const written = repositoryUrlOf(options, repository.name);
+  const resolved = repositoryUrlOf(options, repository.name, real);
   if (written === undefined || resolved === undefined) return [];
   if (resolved === written || resolved.startsWith('https://api.github.com/')) return [resolved];
   return sshHost?.includes('.') === true ? [written, resolved] : [resolved, written];

@@ -121,7 +121,8 @@ export class Repository {
    * The commit with this name, also after a fetch of branches, tags and this worktree's saves. @throws RemoteDownError
    */
   async find(name: string, slug: string): Promise<string | undefined> {
-    const [known, upstream] = [await this.resolve(name), this.#upstream];
+    const known = await this.resolve(name);
+    const upstream = this.#upstream;
     if (known !== undefined || upstream === undefined) return known;
     try {
       const refs = await upstream.refs(['refs/heads/*', 'refs/tags/*', saveRef(slug, '*')]);

@@ -6,8 +6,10 @@ import { removeKeptBefore } from './kept-files.ts';
 import type { Repository } from './repository.ts';
 import { isScratch, Worktree } from './worktree.ts';
 
-/** Time after its last run for which a worktree stays. Its record then stays for a revision, as long as the history. */
-const [folderMs, recordMs] = [7 * dayMs, 30 * dayMs];
+/** The time after its last run for which a worktree stays. */
+const folderMs = 7 * dayMs;
+/** A worktree's record stays for a revision, as long as the history does. */
+const recordMs = 30 * dayMs;
 
 /** Removes the worktrees of failed tasks that have not come back, abandoned checkouts, old records and kept files. */
 export async function sweep(repository: Repository, nowMs: number, log: (text: string) => void): Promise<void> {
@@ -23,7 +25,8 @@ export async function sweep(repository: Repository, nowMs: number, log: (text: s
 async function removeIfOld(worktree: Worktree, nowMs: number): Promise<void> {
   const { folder, recordFile, lock } = worktree;
   if (!(await isThere(recordFile))) return;
-  const [hasFolder, { mtimeMs }] = [await isThere(folder), await stat(recordFile)];
+  const hasFolder = await isThere(folder);
+  const { mtimeMs } = await stat(recordFile);
   if (nowMs - mtimeMs < (hasFolder ? folderMs : recordMs) || !(await lock.take())) return;
   try {
     await (hasFolder ? worktree.remove() : worktree.erase());

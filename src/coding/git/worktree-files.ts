@@ -87,7 +87,8 @@ export class WorktreeFiles {
   /** Describes the folder as it is now. It had the files of `commit` before the setup ran. */
   async baselineFrom(commit: string): Promise<Baseline> {
     const clock = `${this.#options.index}.clock`;
-    const [edits, ignored] = [await editsBetween(this.#git, commit, (await this.#allFiles()).tree), await this.#ignored()];
+    const edits = await editsBetween(this.#git, commit, (await this.#allFiles()).tree);
+    const ignored = await this.#ignored();
     await writeFile(clock, '');
     return { edits: [...edits], ignored, atMs: (await stat(clock)).ctimeMs };
   }
@@ -102,7 +103,8 @@ export class WorktreeFiles {
       Array.from(edits, ([path, { after }]) => [path, after]),
     );
     await this.#git.run(['read-tree', '--reset', '-u', wanted]);
-    const [tools, ignored] = [await this.#tools(), await this.#git.lines(listIgnored)];
+    const tools = await this.#tools();
+    const ignored = await this.#git.lines(listIgnored);
     const forced = ignored.filter((path) => edits.has(path));
     if (tools === undefined || forced.length === 0) return;
     await addPaths(tools, forced);
@@ -163,7 +165,8 @@ export class WorktreeFiles {
    */
   async #settleSubmodules(): Promise<string[]> {
     const { folder, repository } = this.#options;
-    const [kept, gone]: [string[], string[]] = [[], []];
+    const kept: string[] = [];
+    const gone: string[] = [];
     for (const path of await this.#submodules()) ((await isPlainFolder(pathIn(folder, path))) ? kept : gone).push(path);
     const retyped = await this.#git.lines(['diff-files', '--raw', '--diff-filter=T', '--ignore-submodules=dirty']);
     await removePaths(this.#git, [...gone, ...submodulesIn(retyped)]);

@@ -62,8 +62,10 @@ async function addsNothing(repository: Repository, change: Omit<ChangeEdits, 'id
   return conflicts.length === 0 && (await changedPaths(repository.git, onto, commit)).length === 0;
 }
 
-/** The numbers of files in which a revert is looked for, and of commits that are tried as one. */
-const [maxPaths, maxSuspects] = [100, 10];
+/** Limit of the files in which a revert is looked for. */
+const maxPaths = 100;
+/** Limit of the commits that are tried as a revert. */
+const maxSuspects = 10;
 
 /** Whether the commits after `since` have taken the whole change back. */
 async function isUndone(repository: Repository, change: ChangeEdits, since: string, tip: string): Promise<boolean> {

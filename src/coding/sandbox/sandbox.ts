@@ -298,7 +298,8 @@ export class Sandbox {
     tool?: ToolShare,
   ): Promise<Started> {
     const { variables, checkHasNetwork } = this.#parts.options;
-    const [home, gitFile] = [await this.#openHome(place), join(place.folder, '.git')];
+    const home = await this.#openHome(place);
+    const gitFile = join(place.folder, '.git');
     const given = only(env, (name) => usualVariables.test(name) || variables.includes(name));
     const paths = [
       ...rulesOf('write', real([place.folder, home, env['QUORATE_FILES_DIR'], env['QUORATE_STEP_SOCKET']])),

@@ -81,15 +81,19 @@ export async function furnishToolHome(
 ): Promise<ToolShare> {
   const { folders, variables, variablesInSettings } = needs;
   const reach = await reachOf(needs, env, bounds);
-  const [paths, named, places]: [PathRule[], Set<string>, Record<string, string>] = [[], new Set(), {}];
+  const paths: PathRule[] = [];
+  const named: Set<string> = new Set();
+  const places: Record<string, string> = {};
   for (const folder of folders) {
-    const [state, shown] = [join(stateHome, folder.name), await makePlainFolder(home, folder.name)];
+    const state = join(stateHome, folder.name);
+    const shown = await makePlainFolder(home, folder.name);
     await mkdir(state, { recursive: true, mode: 0o700 });
     await chmod(state, 0o700);
     paths.push({ path: shown, access: 'write', from: state });
     if (folder.variable !== undefined) places[folder.variable] = shown;
     for (const source of await sourcesOf(folder, env)) {
-      const [name, from] = [basename(source), await realpath(source)];
+      const name = basename(source);
+      const from = await realpath(source);
       await removeFolder(join(state, name));
       if (folder.signIn?.test(name) === true) paths.push({ path: join(shown, name), access: 'write', from });
       // Relative links work only at the folder's real place. Scripts and imports look for neighbours there too.

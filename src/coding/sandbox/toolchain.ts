@@ -118,7 +118,8 @@ function miseSettingsOf(env: Environment): string | undefined {
 const coversHidden = (path: string, { hidden }: ToolchainBounds): boolean => hidden.some((folder) => isBelow(path, folder));
 
 function installationOf(bin: string, bounds: ToolchainBounds): string[] {
-  const [top, managed] = [dirname(bin), managedRelease.exec(bin)?.[0]];
+  const top = dirname(bin);
+  const managed = managedRelease.exec(bin)?.[0];
   if (managed !== undefined) return [managed];
   if (!['bin', 'shims'].includes(basename(bin)) || coversHidden(top, bounds)) return [];
   const isRelease = basename(top) !== '.local' && releaseMarks.some((mark) => existsSync(join(top, mark)));

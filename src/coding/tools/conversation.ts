@@ -62,7 +62,10 @@ export class Conversation {
   #saving: Promise<void> | undefined;
 
   constructor(choice: PresetChoice, execution: Execution, parts: ConversationParts) {
-    [this.#choice, this.#execution, this.#parts, this.#reserves] = [choice, execution, parts, parts.reserves];
+    this.#choice = choice;
+    this.#execution = execution;
+    this.#parts = parts;
+    this.#reserves = parts.reserves;
     this.#isUsersSession = choice.args.some((each) => presets[choice.name].resuming.test(each));
   }
 
@@ -185,7 +188,8 @@ export class Conversation {
     { round, workspace }: CodingTurn,
     stageAtStart: Session['stage'],
   ): void {
-    const [{ checkpoint }, { folder }] = [this.#execution, workspace];
+    const { checkpoint } = this.#execution;
+    const { folder } = workspace;
     const { name: machine, id: machineId } = this.#parts.machine;
     const stage = stageAtStart === 'opened' && hasBegun ? 'begun' : stageAtStart;
     const session =
@@ -209,7 +213,8 @@ export class Conversation {
   }
 
   #onFailure(error: unknown): void {
-    const [session, spent] = [this.#session, this.#spent];
+    const session = this.#session;
+    const spent = this.#spent;
     // Only a person retries a dead task, and so grants another `--budget`.
     if (error instanceof FatalTaskError) return this.#save(session, { ...spent, amounts: {} });
     if (session === undefined) return undefined;

@@ -20,7 +20,8 @@ export function presetDriver(choice: PresetChoice): CodingDriver {
   const accountCheck = new AccountCheck();
   const conversations = new WeakMap<Execution, Conversation>();
   const open = async (execution: Execution): Promise<Conversation> => {
-    const [{ client, env, logOnce }, { queue }] = [execution.host, execution.task];
+    const { client, env, logOnce } = execution.host;
+    const { queue } = execution.task;
     const reserves = await reservesOf(client, queue).catch((error: unknown) => {
       logOnce('reserves', `queue ${queue} can't be read, so only what ${choice.name} reports counts for budgets: ${messageOf(error)}`);
       return {};

@@ -26,8 +26,10 @@ export interface PresetChoice {
 
 /** Time that a tool has to exit after its answer or its error. */
 const exitMs = 10_000;
-/** Time that a tool may wait for its provider: before the model has begun, and once there is work to lose. */
-const [firstWaitMs, laterWaitMs] = [20_000, 90_000];
+/** The time that a tool may wait for its provider before the model has begun. */
+const firstWaitMs = 20_000;
+/** The same once there is work to lose. */
+const laterWaitMs = 90_000;
 /** Length of the end of stderr in which an error is looked for. */
 const maxLogLength = 65_536;
 
@@ -95,7 +97,9 @@ export class PresetRun implements TaskCommand {
     this.stdin = stdin(message);
     this.sandbox = sandbox;
     this.cancelSignal = cancelSignal;
-    [this.#choice, this.#execution, this.#parts] = [choice, execution, parts];
+    this.#choice = choice;
+    this.#execution = execution;
+    this.#parts = parts;
     this.#read = reader(this.#report, message);
     this.#file =
       sessionFormat && new SessionFile(sessionFormat, { env, folder, stateHome: sandbox?.stateHome }, () => this.#reportProgress());
@@ -160,7 +164,8 @@ export class PresetRun implements TaskCommand {
     if (trouble === undefined) return { bytes: Buffer.from(this.#report.answer ?? ''), droppedBytes: 0 };
     const overBudget = budgetError(this.#choice, this.cost.spent);
     if (overBudget !== undefined) throw overBudget;
-    const [reason, { fault, retryAfterMs, scope = 'agent' }] = [`${name}: ${trouble.message}`, trouble];
+    const reason = `${name}: ${trouble.message}`;
+    const { fault, retryAfterMs, scope = 'agent' } = trouble;
     if (fault === 'task' && this.hasBegun && trouble.status === undefined) throw new Error(reason);
     if (fault === 'task') throw new UnexplainedError(reason, trouble.status, this.#report.phase?.is === 'failed' ? 'account' : 'agent');
     if (fault === 'setup') throw new WorkerBrokenError(reason);

@@ -108,7 +108,8 @@ export class RunCost {
 
   #growthOfTotal(unit: Unit): number | undefined {
     const { totals, phase } = this.#parts.report;
-    const [total, before = 0] = [totals?.[unit], this.#before?.totals[unit]];
+    const total = totals?.[unit];
+    const before = this.#before?.totals[unit] ?? 0;
     if (total === undefined || this.#phase.is === 'open') return undefined;
     const growth = rounded(total) - before;
     // No answer is free. If the total has not grown with one, the tool has counted from 0 again.

@@ -48,7 +48,9 @@ export class SessionFile {
   #sum: { readonly tokens: number; readonly untilMs: number } | undefined;
 
   constructor(format: SessionFormat, place: ToolPlace, onChange: () => void) {
-    [this.#format, this.#place, this.#onChange] = [format, place, onChange];
+    this.#format = format;
+    this.#place = place;
+    this.#onChange = onChange;
   }
 
   /** Undefined until a record has counted. */

@@ -32,7 +32,9 @@ export class StallWatch {
   #seenMs = Date.now();
 
   constructor(execution: Watched, folder: string, timers = timeLimits) {
-    [this.#execution, this.#folders, this.#timers] = [execution, [folder, execution.filesFolder], timers];
+    this.#execution = execution;
+    this.#folders = [folder, execution.filesFolder];
+    this.#timers = timers;
     this.#lookMs = Math.ceil(Math.min(toldAfterMs, execution.host.stallMs ?? Infinity) / looksPerLimit);
     this.#cancel = this.#nextLook();
   }
@@ -69,7 +71,8 @@ export class StallWatch {
     const wasTold = this.#quietMs >= toldAfterMs;
     if (this.#hasPrinted || newestMs > this.#seenMs) this.#restart();
     else this.#quietMs += this.#lookMs;
-    [this.#hasPrinted, this.#seenMs] = [false, newestMs];
+    this.#hasPrinted = false;
+    this.#seenMs = newestMs;
     if (host.stallMs !== undefined && this.#quietMs >= host.stallMs)
       return this.#stalled.abort(new Error(`stalled: ${stallText(host.stallMs)}, which is the limit of --stall`));
     if (this.#quietMs >= toldAfterMs) {

@@ -11,10 +11,12 @@ export interface UsageMeter {
 }
 
 export function usageMeterOf(task: WorkerTask): UsageMeter {
-  let [totals, spent]: [Usage, Usage] = [{}, {}];
+  let totals: Usage = {};
+  let spent: Usage = {};
   const report = (newTotals: Usage, newSpent: Usage): void => {
     task.usage(addUsage(newTotals, newSpent));
-    [totals, spent] = [newTotals, newSpent];
+    totals = newTotals;
+    spent = newSpent;
   };
   return {
     task: { ...task, usage: (given) => report({ ...totals, ...given }, spent) },

@@ -238,7 +238,9 @@ function exactJsonIn(text: string): unknown {
 
 async function endAttempt(input: z.infer<typeof finishInput>, fence: number, { name, held }: AgentStanding, ask: Asker) {
   const { work, outcome, result, reason, to } = input;
-  const [path, key, report] = [workPath(work), `mcp ${outcome} ${work} ${fence}`, { fence, usage: input.usage }];
+  const path = workPath(work);
+  const key = `mcp ${outcome} ${work} ${fence}`;
+  const report = { fence, usage: input.usage };
   if (outcome === 'done') return complete(path, report, result, ask);
   if (outcome === 'failed') return ask.write(stateSchema, 'POST', `${path}/fail`, { ...report, error: reason ?? 'failed' }, key);
   const target = to === undefined ? undefined : await targetOf(to, ask);

@@ -27,7 +27,9 @@ const endsSchema = pickFields(endsAnswer, 'cursor', 'gaps', 'missingCells').exte
     'dismissed',
   ).array(),
 });
-const [batchSchema, rowsSchema, statsSchema] = [lenient(batchAnswer), lenient(rowsAnswer), lenient(statsAnswer)];
+const batchSchema = lenient(batchAnswer);
+const rowsSchema = lenient(rowsAnswer);
+const statsSchema = lenient(statsAnswer);
 
 const remarksOn = ({ cursor, gaps }: { readonly cursor?: unknown; readonly gaps?: unknown }): string =>
   `${cursor === undefined ? '' : ' There may be more: pass the cursor.'}${gaps === undefined ? '' : ' The history has gaps, so some may lack.'}`;

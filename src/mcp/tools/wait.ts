@@ -105,7 +105,8 @@ export const waitTool = waitingTool({
 
 /** The conditions that hold now, however long ago they began: unread messages, ready work, and the named result. */
 async function presentFor({ for: wanted, work, after }: Ticket, call: ToolCall): Promise<readonly Found[]> {
-  const [{ ask }, agent] = [call, call.joined()];
+  const { ask } = call;
+  const agent = call.joined();
   const found: Found[] = [];
   if (wanted.includes('message'))
     for (const { number, from } of (await unreadOf(ask, agent.name)).items) found.push({ kind: 'message', number, from });
@@ -156,11 +157,13 @@ const isHint = (
 
 /** Follows the events after the ticket's cursor until one is wanted or a hint, or the time is up. */
 async function eventsFor(ticket: Ticket, call: ToolCall, waitMs: number): Promise<{ events: readonly Found[]; cursor: string }> {
-  const [{ ask }, agent] = [call, call.joined()];
+  const { ask } = call;
+  const agent = call.joined();
   const events: Found[] = [];
   let { index, ts } = ticket;
   if (waitMs === 0 && !isFromLog(ticket)) return { events, cursor: `${index}.${ts}` };
-  const [woken, done] = [new AbortController(), new AbortController()];
+  const woken = new AbortController();
+  const done = new AbortController();
   const wake = (): void => woken.abort();
   const kinds = [...new Set(ticket.for.flatMap((each) => kindsOf[each]))];
   const following = ask.cluster.follow(isFromLog(ticket) ? index : agent.index, kinds, done.signal, (event) => {
@@ -168,7 +171,8 @@ async function eventsFor(ticket: Ticket, call: ToolCall, waitMs: number): Promis
     const found = shown(event, ticket, agent.name);
     if (found !== undefined) {
       events.push(found);
-      [index, ts] = [Math.max(index, event.index), event.kind === 'vote' ? Math.max(ts, event.ts ?? 0) : ts];
+      index = Math.max(index, event.index);
+      ts = event.kind === 'vote' ? Math.max(ts, event.ts ?? 0) : ts;
     }
     if (found !== undefined || isHint(event, ticket, agent)) wake();
   });

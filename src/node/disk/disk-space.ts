@@ -43,7 +43,8 @@ export function heapWatch(state: () => ClusterState, measure = oldHeap, clock: P
   return () => {
     const atMs = clock.monotonicMs();
     if (atMs < last.atMs + heapLookMs) return status;
-    const [{ usedBytes, limitBytes }, stateBytes] = [measure(), bytesOfState(state())];
+    const { usedBytes, limitBytes } = measure();
+    const stateBytes = bytesOfState(state());
     const deletedBytes = usedBytes < last.usedBytes ? 0 : last.deletedBytes + Math.max(0, last.stateBytes - stateBytes);
     last = { atMs, usedBytes, stateBytes, deletedBytes };
     const takenBytes = Math.max(usedBytes - deletedBytes, 2 * stateBytes);

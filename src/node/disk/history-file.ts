@@ -104,7 +104,9 @@ export async function readHistoryFile(
 
 function checkOwner(part: Uint8Array, owner: HistoryOwner): void {
   const fields = unpackFields(part);
-  const [clusterId, index, to] = [fields.text(), fields.number(), fields.number()];
+  const clusterId = fields.text();
+  const index = fields.number();
+  const to = fields.number();
   if (clusterId !== owner.clusterId || index !== owner.index || to !== owner.to)
     throw new SnapshotFileError(`it belongs to another snapshot, that of index ${index} of the cluster ${clusterId}`);
 }

@@ -69,10 +69,13 @@ async function blockAt(damaged: DamagedDatabase, { key, sequence }: IntactChange
     const partKey = historyKey(kind, numberInKey(key));
     return intactValue(partKey, await damaged.valueAt(sequence + offset, partKey));
   };
-  const [head, summaries, large] = [await part('head', -1), await part('summaries', 0), await part('large', 1)];
+  const head = await part('head', -1);
+  const summaries = await part('summaries', 0);
+  const large = await part('large', 1);
   if (summaries === undefined || large === undefined) return undefined;
   const records = unpackHistory({ summaries, large });
   if (head !== undefined) return { ...decodeBlockHead(head), records };
-  const [first, last] = [records[0], records.at(-1)];
+  const first = records[0];
+  const last = records.at(-1);
   return first && last && { from: first.position, to: last.position + 1, firstTs: first.ts, lastTs: last.ts, records };
 }

@@ -122,7 +122,8 @@ export class Notifier {
 
   #owed(setup: NotifierSetup): BatchSummary | undefined {
     const { service, clock } = this.#parts;
-    const [ts, nowMs] = [service.logTs(), clock.monotonicMs()];
+    const ts = service.logTs();
+    const nowMs = clock.monotonicMs();
     if (setup.owesTest) return testSummary(setup, ts);
     const due = this.#untold(setup).filter((batch) =>
       stateOfBatch(batch) === 'ended'

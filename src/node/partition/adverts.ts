@@ -134,7 +134,8 @@ export class Adverts {
    * others may be of a forgotten one, or already of the start from that copy. So it is shown too, but not alone.
    */
   lastOf(peer: NodeId): readonly OwnAdvert[] {
-    const [direct, passedOn] = [this.#direct.get(peer), this.#passedOn.get(peer)];
+    const direct = this.#direct.get(peer);
+    const passedOn = this.#passedOn.get(peer);
     const isOther = passedOn?.advert === this.matrix.advert(peer) && passedOn?.advert.boot !== direct?.advert.boot;
     return [direct, isOther ? passedOn : undefined].filter((each) => each !== undefined);
   }

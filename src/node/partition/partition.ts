@@ -250,7 +250,8 @@ export class Partition {
   }
 
   advert(node: NodeId): { readonly advert: Advert; readonly ageMs: number; readonly isFresh: boolean } | undefined {
-    const [advert, ageMs] = [this.#matrix.advert(node), this.#matrix.ageMs(node, this.#ports.clock.monotonicMs())];
+    const advert = this.#matrix.advert(node);
+    const ageMs = this.#matrix.ageMs(node, this.#ports.clock.monotonicMs());
     return advert !== undefined && ageMs !== undefined ? { advert, ageMs, isFresh: ageMs <= this.#matrix.pace.staleMs } : undefined;
   }
 
@@ -524,7 +525,9 @@ export class Partition {
 
   /** A split's record begins with the first lost link, which the last advert may already have reported. */
   #begin(peer: NodeId, silenceMs: number, closed: boolean, nowMs: number): void {
-    const [node, atMs, isNew] = [this.#options.self, this.#ports.clock.unixMs(), this.history.open === undefined];
+    const node = this.#options.self;
+    const atMs = this.#ports.clock.unixMs();
+    const isNew = this.history.open === undefined;
     if (isNew) this.#openRecord(nowMs);
     this.history.note({ kind: 'lost', peer, silenceMs, closed }, atMs);
     if (isNew && this.#matrix.advert(node)?.heard.includes(peer) === false)

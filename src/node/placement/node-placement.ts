@@ -34,8 +34,10 @@ interface PlacementPorts {
   readonly onMove: ((move: LeaderMove) => void) | undefined;
 }
 
-/** Time until the next try to store this node's labels: after a read, and after a write, which costs all nodes. */
-const [readPauseMs, writePauseMs] = [1000, 10_000];
+/** The time after a read until the next try to store this node's labels. */
+const readPauseMs = 1000;
+/** The same after a write, which costs all nodes. */
+const writePauseMs = 10_000;
 
 /**
  * A node's part in choosing where the leader is (docs/deploy.md, "Regions"): its turn in an election, the move to a

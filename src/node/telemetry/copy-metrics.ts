@@ -3,7 +3,8 @@ import { family } from './work-metrics.ts';
 
 /** The last copy and the last drill as Prometheus text. They are in the log, so every node says the same. */
 export function copyMetrics(copies: Copies): string {
-  const [copy, drill] = [copies.get('copy'), copies.get('drill')];
+  const copy = copies.get('copy');
+  const drill = copies.get('drill');
   const seconds = (name: string, help: string, ms = 0): string => family(`dr_last_${name}_seconds`, 'gauge', help, [[{}, ms / 1000]]);
   return [
     seconds('copy_timestamp', 'Unix time at which a snapshot file was last saved; 0 if never', copy?.ts),

@@ -237,7 +237,8 @@ export class Metrics {
       labelNames: ['status'],
       registers: [this.#registry],
       collect() {
-        const [counts, nowMs] = [{ available: 0, busy: 0, draining: 0, suspect: 0, down: 0 }, performance.now()];
+        const counts = { available: 0, busy: 0, draining: 0, suspect: 0, down: 0 };
+        const nowMs = performance.now();
         for (const agent of replica.state.registry.all()) counts[replica.liveness.status(agent, nowMs)]++;
         for (const [status, count] of Object.entries(counts)) this.set({ status }, count);
       },

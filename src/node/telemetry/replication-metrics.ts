@@ -13,7 +13,8 @@ export const regionMetric = (region: string | undefined): string =>
 /** How the members keep up. Only the leader knows that, so the other nodes have no such series. */
 export function replicationMetrics({ leadership, raft }: Replica, nameOf: (node: NodeId) => string | undefined): string {
   if (raft.role !== 'leader') return '';
-  const [{ members }, { voters }] = [leadership.replication(), raft.configuration];
+  const { members } = leadership.replication();
+  const { voters } = raft.configuration;
   const heard = members.filter(({ node, silentMs }) => voters.includes(node) && silentMs < missingAfterMs).length;
   const lags = members.map(({ node, lagMs }): Sample => [{ member: nameOf(node) ?? node }, lagMs / 1000]);
   return [

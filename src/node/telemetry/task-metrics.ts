@@ -7,8 +7,10 @@ import { maxLookedTasks } from '../work/waiting.ts';
 import { bucketsOf, family, type Sample } from './work-metrics.ts';
 import { attemptOutcomeOf, attemptOutcomes, type TaskChange } from './task-spans.ts';
 
-/** Limits of the types and the units that have a label of their own. Submitters and agents choose both freely. */
-const [maxTypes, maxUnits] = [100, 16];
+// Limits of the types and the units that have a label of their own. Submitters and agents choose both freely.
+const maxTypes = 100;
+const maxUnits = 16;
+
 const other = 'other';
 
 interface TypeFigures {

@@ -41,7 +41,9 @@ export function attemptOutcomeOf({ state, reason }: TaskChange): (typeof attempt
 /** Cuts the time from a task's submission to its last step into waits and attempts, without gaps. */
 export function stretchesOf(createdTs: number, steps: readonly TraceStep[]): readonly Stretch[] {
   const stretches: Stretch[] = [];
-  let [ts, isBehindKey, hasRun] = [createdTs, false, false];
+  let ts = createdTs;
+  let isBehindKey = false;
+  let hasRun = false;
   let assignment: TaskChange | undefined;
   const wait = (name: string, why: string, endTs: number): void => {
     stretches.push({ kind: 'wait', name, why, startTs: ts, endTs });
@@ -56,12 +58,16 @@ export function stretchesOf(createdTs: number, steps: readonly TraceStep[]): rea
       if (known === undefined) wait(`assigned ${indexOfFence(event.fence)}`, step.isFirst ? 'no_agent' : 'unknown', startTs);
       const attempt = step.isFirst ? 1 : (known ?? event).attempt;
       stretches.push({ kind: 'attempt', event, attempt, error: step.error, startTs, endTs: event.ts });
-      [ts, hasRun] = [event.ts, true];
+      ts = event.ts;
+      hasRun = true;
     } else if (step.kind === 'wait') {
       const dueTs = event.waitedMs === undefined ? ts : event.ts - event.waitedMs;
       if (dueTs > ts) wait(`due ${event.index}`, hasRun ? 'backoff' : 'delay', dueTs);
       wait(`${event.state} ${event.index}`, isBehindKey && step.why === 'no_agent' ? 'key' : step.why, event.ts);
-      if (event.state === 'assigned') [assignment, isBehindKey] = [event, false];
+      if (event.state === 'assigned') {
+        assignment = event;
+        isBehindKey = false;
+      }
     } else if (step.kind === 'revived') ts = event.ts;
     else if (step.kind === 'behind_key') isBehindKey = true;
   }

@@ -61,7 +61,8 @@ export class Telemetry {
     const leader = () => (replica.raft.role === 'leader' ? 'self' : replica.raft.leader === undefined ? 'none' : 'other');
     const ports: CourierPorts = { leader, keepMs, clock, logger };
     // A node that starts applies its log again.
-    const [ownIndex, oldTs] = [replica.raft.status().lastIndex, clock.unixMs() - keepMs];
+    const ownIndex = replica.raft.status().lastIndex;
+    const oldTs = clock.unixMs() - keepMs;
     const sources = {
       state: () => replica.state,
       voteOf: (vote: string): VoteView | undefined => parts.votes()?.view(vote),

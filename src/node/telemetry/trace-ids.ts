@@ -14,7 +14,10 @@ function mixed(word: number): number {
 const highOf = (number: number): number => Math.floor(number / 2 ** 32);
 
 export function idSeedOf(name: string, ts = 0): IdSeed {
-  let [a, b, c, d] = [mixed(ts | 0), mixed(highOf(ts) + 1), 0x6a09e667, 0x3c6ef372];
+  let a = mixed(ts | 0);
+  let b = mixed(highOf(ts) + 1);
+  let c = 0x6a09e667;
+  let d = 0x3c6ef372;
   for (let i = 0; i < name.length; i++) {
     const unit = name.charCodeAt(i);
     a = Math.imul(a ^ unit, 0x9e3779b1) ^ (d >>> 15);
@@ -27,7 +30,9 @@ export function idSeedOf(name: string, ts = 0): IdSeed {
 
 /** A `traceparent`, in which all ids are written. */
 const text = Buffer.from(`00-${'0'.repeat(32)}-${'0'.repeat(16)}-00`);
-const [traceAt, spanAt, flagAt] = [3, 36, 54];
+const traceAt = 3;
+const spanAt = 36;
+const flagAt = 54;
 
 function write(word: number, at: number): void {
   for (let i = 0; i < 8; i++) text[at + i] = '0123456789abcdef'.charCodeAt((word >>> (28 - 4 * i)) & 15);

@@ -25,8 +25,10 @@ interface TracesParts {
   readonly send: (source: SpanSource, spans: number) => void;
 }
 
-/** Limits of the tasks and votes whose past is remembered, and of the steps of a task. The oldest are forgotten. */
-const [maxTasks, maxVotes, maxSteps] = [100_000, 10_000, 64];
+// Limits of the tasks and votes whose past is remembered, and of the steps of a task. The oldest are forgotten.
+const maxTasks = 100_000;
+const maxVotes = 10_000;
+const maxSteps = 64;
 
 /** The reasons of events that end the wait at a gate of the task. */
 const openings: Readonly<Record<string, string>> = {

@@ -41,7 +41,8 @@ function gaugesOf({ queues, tasks }: ClusterState, stats: Stats, ts: number): re
   );
   const amounts = (field: 'limit' | 'spent'): Sample[] =>
     accounts.map((each) => [{ queue: each.queue, unit: each.unit }, each[field] / 1e6]);
-  const [paused, exhausted] = [summed(({ pause }) => pause !== undefined), summed((queue) => isExhausted(queue, ts))];
+  const paused = summed(({ pause }) => pause !== undefined);
+  const exhausted = summed((queue) => isExhausted(queue, ts));
   return [
     family('queue_tasks', 'gauge', 'Unfinished and dead tasks by queue and state', depths),
     family('queue_paused', 'gauge', '1 if the queue is paused', paused),

@@ -65,7 +65,8 @@ export class UpgradeSteps {
    * node has first caught up. A later one is for the next restart.
    */
   #endPermit(): void {
-    const [node, { requests, state, divergence }] = [this.#node, this.#replica];
+    const node = this.#node;
+    const { requests, state, divergence } = this.#replica;
     if (this.#permit === 0 || requests.isBehind || node.now() < this.#nextMs) return;
     const version = state.keys.get(permitKey)?.version ?? 0;
     this.#permit ??= version > 0 && permitOf(state.keys, node.logTs())?.node === node.status().name ? version : 0;

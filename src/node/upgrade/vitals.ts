@@ -83,7 +83,8 @@ export class Vitals {
       const nowMs = this.#clock.monotonicMs();
       if (!isHttp) this.#count(nowMs, hasFailed(answer));
       if (answer.ok && this.#isCounting) {
-        const [{ writes }, bucket] = [this.#slotAt(nowMs), latencyBucketOf(nowMs - beganMs)];
+        const { writes } = this.#slotAt(nowMs);
+        const bucket = latencyBucketOf(nowMs - beganMs);
         writes[bucket] = (writes[bucket] ?? 0) + 1;
       }
       done(answer);

@@ -230,7 +230,10 @@ export class ShareHolder {
     if (members.length < voters.length - liars) return;
     this.#steps += 1;
     for (const name of this.#began.keys()) if (secrets.sealed(name) === undefined) this.#began.delete(name);
-    let [moving, stuck, stuckParts, areChecked] = [0, 0, 0, false];
+    let moving = 0;
+    let stuck = 0;
+    let stuckParts = 0;
+    let areChecked = false;
     for (const { name } of secrets.all()) {
       const secret = secrets.sealed(name);
       if (secret === undefined || secrets.ableFor(secret) < secret.value.commits.length) continue;

@@ -64,7 +64,8 @@ const maxTotalLength = 128 * 1024 * 1024;
  * Limit of the memory that messages take once they are parsed, for all streams in one round: some 20 ms of work. Each
  * agent gets a copy, so a megabyte of broadcasts may become gigabytes.
  */
-const [maxRoundCost, roundMs] = [4 * 1024 * 1024, 10];
+const maxRoundCost = 4 * 1024 * 1024;
+const roundMs = 10;
 /** Approximate memory of a parsed value. */
 const valueBytes = 32;
 /** Limit of broadcasts that wait for the answers of nodes. One token may have half. */
@@ -166,7 +167,8 @@ export class Broadcasts {
     }
     const { messages } = mailbox;
     const maxLength = hasRoom !== undefined || this.#listeners.has(agent) ? maxAnswerLength : Infinity;
-    let [count, length] = [0, 0];
+    let count = 0;
+    let length = 0;
     for (; count < messages.length && length < maxLength; count++) length += messages[count]?.text.length ?? 0;
     const taken = messages.splice(0, count);
     if (hasRoom !== undefined) for (const { cost } of taken) this.#spend(cost);
@@ -225,7 +227,8 @@ export class Broadcasts {
 
   /** A client may repeat its request at another node. The price is the same at all nodes. */
   #deliverOnce({ swarm, message: text, key }: Broadcast): { readonly delivery: Delivery; readonly price: number } {
-    const [agents, cost] = [[...this.#ports.agentsOf(swarm)], costOf(text)];
+    const agents = [...this.#ports.agentsOf(swarm)];
+    const cost = costOf(text);
     const delivery = (key === undefined ? undefined : this.#first.get(key)) ?? this.#deliver(agents, { swarm, text, cost });
     if (key !== undefined) this.#first.set(key, delivery);
     return { delivery, price: prices.item + prices.recipient * agents.length + (prices.parsedKibibyte * cost) / 1024 };

@@ -49,15 +49,20 @@ interface Written {
   readMs?: number;
 }
 
-/** Limit of the output in a node's memory. Each attempt also counts as `attemptBytes`. */
-const [maxTotalBytes, attemptBytes] = [32 * 1024 * 1024, 512];
-const [gatherMs, retryMs] = [5000, 1000];
+/** Limit of the output in a node's memory. */
+const maxTotalBytes = 32 * 1024 * 1024;
+/** Each attempt counts as this many bytes more. */
+const attemptBytes = 512;
+const gatherMs = 5000;
+const retryMs = 1000;
 /** How long output counts as watched after a read. */
 const watchedMs = 10_000;
 /** The time between two looks of a crowded node at all output. */
 const crowdedTickMs = 500;
-/** Limit of the output that a node proposes, so that the log has room for work. A command counts as 128 bytes more. */
-const [bytesPerSecond, commandBytes] = [2 * 1024 * 1024, 128];
+/** Limit of the output that a node proposes, so that the log has room for work. */
+const bytesPerSecond = 2 * 1024 * 1024;
+/** Each command counts as this many bytes more. */
+const commandBytes = 128;
 
 /**
  * The output that agents have sent to this node. It goes into the log, and so into the history of every node: the first
@@ -145,7 +150,8 @@ export class OutputKeeper {
   #stepOf({ task, fence, output, loggedEnd, phase }: Written, origin: Origin, nowMs: number): 'propose' | 'wait' | 'done' {
     if (phase.is === 'proposing' || (phase.is === 'failed' && nowMs < phase.untilMs)) return 'wait';
     if (loggedEnd >= output.end) return 'done';
-    const [mode, outcome] = [historyModeOf(this.#ports.state(), origin), this.#outcomeOf(task, fence)];
+    const mode = historyModeOf(this.#ports.state(), origin);
+    const outcome = this.#outcomeOf(task, fence);
     const isKept = mode === 'all' || (mode === 'failures' && outcome === 'no success');
     if (outcome !== 'open') return isKept ? 'propose' : 'done';
     // Beyond the first 4 MiB, only the attempt's end tells which bytes are the last.

@@ -43,7 +43,8 @@ export class RoomWaits {
   until({ queue, count, by, waitMs, signal }: RoomRequest): Promise<void> {
     const watch = (end: () => void): (() => void) => {
       if (!this.#room.take(by, count)) throw tooMany;
-      const [line, waiter] = [this.#lines.get(queue) ?? this.#begin(queue), { count, end }];
+      const line = this.#lines.get(queue) ?? this.#begin(queue);
+      const waiter = { count, end };
       line.add(waiter);
       return () => {
         if (line.delete(waiter)) this.#room.free(by, count);
@@ -66,7 +67,8 @@ export class RoomWaits {
 
   #release(name: string, line: ReadonlySet<Waiter>): void {
     const { tasks, queues, ts } = this.#parts.state();
-    const [queue, now] = [queues.get(name), { tasks, ts: Math.max(ts, this.#parts.clock.unixMs()) }];
+    const queue = queues.get(name);
+    const now = { tasks, ts: Math.max(ts, this.#parts.clock.unixMs()) };
     const burst = queue?.settings.intake === undefined ? Infinity : burstOf(queue.settings.intake);
     let released = 0;
     for (const { count, end } of line) {

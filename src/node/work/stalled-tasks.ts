@@ -9,13 +9,15 @@ export interface StalledTask {
   readonly item: WaitingItem;
 }
 
-const [maxItems, maxDetailLength] = [1000, 200];
+const maxItems = 1000;
+const maxDetailLength = 200;
 
 /** The running tasks whose workers say that their commands have stalled. */
 export function stalledTasksOf(node: Pick<NodeService, 'state' | 'allProgress'>): StalledTask[] {
   const stalled: StalledTask[] = [];
   for (const { task: id, note } of node.allProgress()) {
-    const [why, task] = [stallIn(note), node.state().tasks.get(id)];
+    const why = stallIn(note);
+    const task = node.state().tasks.get(id);
     if (why === undefined || task?.state !== 'running') continue;
     const item = {
       gate: 'stall',

@@ -85,7 +85,8 @@ export class TaskOutputs {
 
   #ask({ fence, from, by, done }: Read): void {
     const { clusterTag, own, heard, send, timers } = this.#ports;
-    const [id, nodes] = [++this.#last, heard()];
+    const id = ++this.#last;
+    const nodes = heard();
     const end = (): void => {
       if (!this.#open.delete(id)) return;
       cancel();

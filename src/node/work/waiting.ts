@@ -73,7 +73,8 @@ export function waitingAtQueue(state: ClusterState, queue: Queue, ts: number): r
 /** One item stands for all rows of a batch. */
 export function waitingAtBatch(batch: StoredBatch | undefined): readonly WaitingItem[] {
   if (batch === undefined || batch.counts.waiting === 0) return [];
-  const [whole, exhaustion] = [{ batch: batch.id, queue: batch.queue }, exhaustionOf(batch)];
+  const whole = { batch: batch.id, queue: batch.queue };
+  const exhaustion = exhaustionOf(batch);
   if (exhaustion !== undefined) return [{ gate: 'batch-budget', ...exhaustion, ...whole }];
   return isPausedByBase(batch) ? [{ gate: 'batch', ...whyPausedByBase(batch), ...whole }] : [];
 }

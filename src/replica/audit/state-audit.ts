@@ -110,7 +110,8 @@ export class StateAudit {
     this.#frozen?.release();
     const frozen = state.freeze();
     this.#frozen = frozen;
-    const [left, hash] = [frozen.records[Symbol.iterator](), new StateHash()];
+    const left = frozen.records[Symbol.iterator]();
+    const hash = new StateHash();
     const next = (): void => {
       if (this.#frozen !== frozen) return;
       if (!hashSome(hash, left)) return this.#context.turns.defer(next);

@@ -180,7 +180,8 @@ export class Guard {
 
   /** True if the voters were guarded before this epoch, and are not in it. */
   lapsesWith(epoch: number): boolean {
-    const [before, after] = [this.#epochs[epoch - 1], this.#epochs[epoch]];
+    const before = this.#epochs[epoch - 1];
+    const after = this.#epochs[epoch];
     return before !== undefined && after !== undefined && isGuarded(this.#rules, before) && !isGuarded(this.#rules, after);
   }
 

@@ -37,7 +37,8 @@ interface Changed {
 }
 
 function changesBetween(before: Configuration, after: Configuration): Changed[] {
-  const [was, is] = [members(before), members(after)];
+  const was = members(before);
+  const is = members(after);
   return [...new Set([...was, ...is])].flatMap((node): Changed[] => {
     if (!was.includes(node)) return [{ change: 'joined', node }];
     if (!is.includes(node)) return [{ change: 'left', node }];

@@ -56,9 +56,12 @@ export class MemberHealth {
     for (const node of nodes) {
       const watched = this.#watched.getOrInsertComputed(node, () => ({ ...unknown, index: 0, chunk: 0, stalledMs: 0 }));
       const known = progress?.get(node);
-      const [index, chunk] = [known?.match ?? this.#toldBy(node), known?.wantedChunk ?? 0];
+      const index = known?.match ?? this.#toldBy(node);
+      const chunk = known?.wantedChunk ?? 0;
       const isStalled = node !== id && index < raft.commitIndex && index === watched.index && chunk === watched.chunk;
-      [watched.index, watched.chunk, watched.stalledMs] = [index, chunk, isStalled ? watched.stalledMs + passedMs : 0];
+      watched.index = index;
+      watched.chunk = chunk;
+      watched.stalledMs = isStalled ? watched.stalledMs + passedMs : 0;
       const isMissed = !links.isReachable(node, nowMs) || watched.stalledMs >= stallMs + electionTimeoutMs;
       watched.missedMs = isMissed ? watched.missedMs + passedMs : 0;
       watched.healthyMs = isMissed ? 0 : watched.healthyMs + passedMs;

@@ -43,7 +43,10 @@ export class CommitTimes {
     for (const mark of this.#marks) {
       const last = kept.at(-1);
       if (last === undefined || mark.untilMs - last.atMs > (nowMs - mark.untilMs) * precision) kept.push(mark);
-      else [last.index, last.untilMs] = [mark.index, mark.untilMs];
+      else {
+        last.index = mark.index;
+        last.untilMs = mark.untilMs;
+      }
     }
     this.#marks = kept;
   }

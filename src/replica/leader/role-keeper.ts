@@ -82,7 +82,8 @@ export class RoleKeeper {
       this.#probe = index === undefined ? undefined : { change, index };
       return false;
     }
-    const [{ index }, { progress }] = [this.#probe, raft.status()];
+    const { index } = this.#probe;
+    const { progress } = raft.status();
     const newVoters = due.type === 'add-voter' ? due.nodes : [];
     return raft.appliedIndex >= index && newVoters.every((node) => (progress.get(node)?.match ?? 0) >= index);
   }

@@ -7,8 +7,10 @@ import { CronDates } from '../../tasks/cron.ts';
 
 /** A date that the leader comes to later than this was missed. */
 const missedMs = 60_000;
-/** Limits of one maintenance run: the schedules that it fires, and the years in which it looks for their dates. */
-const [maxFired, maxSearchedYears] = [64, 192];
+/** Limit of the schedules that fire in one heartbeat. */
+const maxFired = 64;
+/** Limit of the years in which one heartbeat looks for their dates. */
+const maxSearchedYears = 192;
 /** Limit of the patterns that stay parsed. Each takes 170 KB, because croner has a list of all years. */
 const maxKeptPatterns = 100;
 

@@ -44,8 +44,12 @@ const repeatMs = 10 * 60_000;
 const auditMs = 10 * 60_000;
 /** A learner that was away for longer doesn't block an upgrade. When it returns, it stops until it is upgraded. */
 const learnerMs = 3_600_000;
-/** Audits that one member causes in an hour: there, back and there again. Each has all nodes hash their whole state. */
-const [maxHastened, hourMs] = [3, 3_600_000];
+/**
+ * Limit of the audits that one member causes in an hour: for an upgrade, its rollback and another upgrade. Each audit
+ * has all nodes hash their whole state.
+ */
+const maxHastened = 3;
+const hourMs = 3_600_000;
 /** Version changes that one member begins in an hour. Each has an audit too. */
 const maxRises = 10;
 

@@ -85,7 +85,8 @@ export class ArrivingState {
     if (this.#ownRules !== undefined) checkNewRules(record, this.#ownRules);
     state.take(record);
     const { version, epochs, index, ts } = state.soFar;
-    [this.#index, this.#ts] = [index, ts];
+    this.#index = index;
+    this.#ts = ts;
     if (version < this.#leastVersion) throw new RangeError(`it has state version ${version}, and this node has ${this.#leastVersion}`);
     const [kind] = record;
     if (version < versionWith.snapshotHead || kind === 'state') return;

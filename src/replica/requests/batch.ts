@@ -28,7 +28,8 @@ export function batchOf<Item extends { readonly bytes: Uint8Array; readonly sent
   take: (isWanted: (item: Item) => boolean) => Item | undefined,
 ): readonly Item[] {
   const batch: Item[] = [];
-  let [bytes, steps] = [0, 0];
+  let bytes = 0;
+  let steps = 0;
   while (batch.length < maxCommandsPerEntry && steps < maxRuleSteps) {
     const item = take((next) => batch.length === 0 || bytes + next.bytes.length <= maxBytes);
     if (item === undefined) break;

@@ -346,8 +346,11 @@ export class Pipeline implements Proposer {
       if (batch.length === 0) continue;
       const bare = batch.map(({ sent }) => sent.command);
       for (const first of this.#preceding(bare)) this.proposeNow(first);
-      const [ts, nowMs, bytes] = [this.now(), clock.monotonicMs(), batch.map((item) => item.bytes)];
-      const [data, commands] = [encodeEntry(ts, bytes), batch.map(({ sent }) => sent)];
+      const ts = this.now();
+      const nowMs = clock.monotonicMs();
+      const bytes = batch.map((item) => item.bytes);
+      const data = encodeEntry(ts, bytes);
+      const commands = batch.map(({ sent }) => sent);
       const answer = raft.propose(data, bytes.length);
       if (!answer.ok) {
         this.#isRefused = true;

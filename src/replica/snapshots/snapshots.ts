@@ -26,11 +26,10 @@ class NoRoomForTwoStates extends Error {
 
 /** Records decoded at a time: a few milliseconds. */
 const recordsPerSlice = 500;
-/**
- * The log is compacted when it is as long as the state, but at this size or this share of a larger state. A start reads
- * all of it into memory, and takes longer to apply it than to read a snapshot of the same size.
- */
-const [maxLogBytes, maxLogShare] = [64 * 1024 * 1024, 1 / 4];
+// The log is compacted when it is as long as the state, but at this size or this share of a larger state. A start reads
+// all of it into memory, and takes longer to apply it than to read a snapshot of the same size.
+const maxLogBytes = 64 * 1024 * 1024;
+const maxLogShare = 1 / 4;
 /**
  * A log of small commands is compacted sooner. This many take a second or two to apply at a start. A large state allows
  * one command per so many bytes.
@@ -436,7 +435,8 @@ export class SnapshotKeeper {
           return logger.warn({ err: error }, `no room for a snapshot: trying again in ${shortPauseMs / 1000} s`);
         }
         if (error !== undefined) throw error;
-        [this.#size, this.#weight] = [bytes, weight];
+        this.#size = bytes;
+        this.#weight = weight;
         this.#cutLog(meta);
       });
     });

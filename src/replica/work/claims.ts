@@ -336,7 +336,8 @@ export class Claims {
 
   /** Answers the agent's claims with the tasks that were just assigned. */
   #deliver(agent: AgentId, scales: { textLeft: number }): void {
-    const [{ state }, ts] = [this.#context.applier, this.#ts];
+    const { state } = this.#context.applier;
+    const ts = this.#ts;
     const open = new Set(this.#deliveries.openTasksOf(agent));
     // The newest first, because the connection of an earlier one may be broken without a sign.
     // But those for all types come last, as the leader has counted them (`takeSlot`).

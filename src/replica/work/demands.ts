@@ -118,7 +118,8 @@ export class Demands {
 
   /** The open claims, and those that have ended without a task since the last call. */
   takeAsked(nowMs: number, isSilent?: (agent: AgentId) => boolean): Demand {
-    const [open, unserved] = [this.at(nowMs, isSilent), this.#unserved];
+    const open = this.at(nowMs, isSilent);
+    const unserved = this.#unserved;
     if (unserved.size === 0) return open;
     this.#unserved = new Map();
     const others = [...unserved.keys()].filter((agent) => !open.has(agent));

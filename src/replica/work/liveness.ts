@@ -150,9 +150,11 @@ export class Liveness {
       const newest = sign.atMs >= seen.atMs ? sign : seen;
       // A node that was frozen reports old heartbeats as new. Their agents have moved on, perhaps to this node.
       const isOld = seen.heartbeat?.by === this.#self && sign.heartbeat !== undefined && this.#wasWaking(sign.heartbeat.by, sign.atMs);
-      const [said, heartbeat] = [later(sign.said, seen.said), isOld ? seen.heartbeat : later(sign.heartbeat, seen.heartbeat)];
+      const said = later(sign.said, seen.said);
+      const heartbeat = isOld ? seen.heartbeat : later(sign.heartbeat, seen.heartbeat);
       const cutMs = seen.cutMs !== undefined && newest.atMs <= seen.cutMs ? seen.cutMs : undefined;
-      const [{ atMs }, by] = [newest, newest.by ?? sign.by ?? seen.by];
+      const { atMs } = newest;
+      const by = newest.by ?? sign.by ?? seen.by;
       this.#seen.set(agent, { generation, atMs, listenedMs: Math.max(listenedMs, seen.listenedMs), cutMs, by, said, heartbeat });
     }
   }

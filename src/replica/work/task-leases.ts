@@ -200,7 +200,8 @@ export class TaskLeases {
     const holdMs = patientLeaseMs(agent && registry.get(agent), leaseMs);
     if (holdMs === undefined) return;
     for (const lease of this.#leases.cut(fence, 1)) {
-      [lease.kind, lease.leaseMs] = ['patient', holdMs];
+      lease.kind = 'patient';
+      lease.leaseMs = holdMs;
       this.#soft.set(id, lease);
       this.#extend(lease, nowMs);
     }
@@ -284,7 +285,8 @@ export class TaskLeases {
   /** Whether a patient agent is alive, and still doesn't renew this overdue lease. */
   #isDropped({ id, agent }: Task, { registry }: ClusterState, nowMs: number): boolean {
     const { liveness } = this.#parts;
-    const [lease, holder] = [this.#soft.get(id), agent && registry.get(agent)];
+    const lease = this.#soft.get(id);
+    const holder = agent && registry.get(agent);
     if (lease?.kind !== 'patient' || holder === undefined) return false;
     const listenedMs = liveness.listenedMs(nowMs);
     lease.agentBackMs = liveness.restMs(holder, nowMs) > 0 ? (lease.agentBackMs ?? listenedMs) : undefined;

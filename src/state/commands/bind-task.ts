@@ -33,7 +33,8 @@ export const bindTask = command({
   apply(context, { offer, adopt, ...held }) {
     const task = writableTask(context, held);
     if (isRefusal(task)) return task;
-    const [place, wanted] = [sourcePlaceOf(context, task), wantedSourceOf(context, task)];
+    const place = sourcePlaceOf(context, task);
+    const wanted = wantedSourceOf(context, task);
     const boundIndex = wanted?.boundIndex ?? context.index;
     if (wanted === undefined || isSameRepository(wanted, offer)) {
       keep(context, place, { ...wanted, ...offer, commit: wanted?.commit ?? offer.commit, boundIndex });

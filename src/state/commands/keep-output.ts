@@ -24,7 +24,8 @@ export const keepOutput = command({
   check: 'none',
   apply(context, { task: id, fence, createdIndex, queue, offset, text: written }) {
     if (mayBeErased(context, id, createdIndex)) return unknownTask(id);
-    const [task, bytes] = [{ id, createdIndex, queue }, new TextEncoder().encode(written)];
+    const task = { id, createdIndex, queue };
+    const bytes = new TextEncoder().encode(written);
     if (historyModeOf(context, task) !== 'none') keepRecord(context, task, { kind: 'output', fence, offset, length: bytes.length, bytes });
     return done;
   },

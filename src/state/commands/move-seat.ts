@@ -24,7 +24,8 @@ export const moveSeat = command({
   steps: 'usual',
   check: 'none',
   apply(context, { group, to, fence }) {
-    const [seat, heir] = [context.seats.get(group), context.registry.get(to)];
+    const seat = context.seats.get(group);
+    const heir = context.registry.get(to);
     if (seat === undefined) return unknownGroup(group);
     if ((fence ?? seat.fence) !== seat.fence) return staleSeat(seat);
     if (heir === undefined) return unknownAgent(to);

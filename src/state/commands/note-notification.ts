@@ -24,7 +24,8 @@ export const noteNotification = command({
   steps: 'usual',
   check: 'none',
   apply({ notifier, batches, ts }, { setupIndex, batch: id, occasion, failure }) {
-    const [{ setup }, batch] = [notifier, batches.get(id)];
+    const { setup } = notifier;
+    const batch = batches.get(id);
     if (batch !== undefined && failure === undefined) batches.put({ ...batch, notified: occasion });
     if (setup?.index !== setupIndex) return done;
     const delivery = failure === undefined && { deliveredTs: ts, owesTest: setup.owesTest && id !== undefined };

@@ -22,7 +22,8 @@ export const takeTask = command({
   steps: 'usual',
   check: 'none',
   apply(context, { task: id, agent: taker, generation, node }) {
-    const [task, agent] = [context.tasks.record(id), context.registry.get(taker)];
+    const task = context.tasks.record(id);
+    const agent = context.registry.get(taker);
     if (agent === undefined) return unknownAgent(taker);
     if (agent.generation !== generation) return staleGeneration(agent);
     if (task === undefined) return unknownTask(id);

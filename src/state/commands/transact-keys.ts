@@ -57,7 +57,8 @@ export const transactKeys = command({
     const lost = lackOfLock(context, grant);
     if (lost !== undefined) return lost;
     const { keys, index, ts, events } = context;
-    let [added, growth] = [0, 0];
+    let added = 0;
+    let growth = 0;
     for (const { key, value, delete: isDeleted, ifVersion } of changes) {
       const before = keys.get(key);
       const version = before?.version ?? 0;

@@ -9,7 +9,8 @@ const numbers = ['keepMs', 'floorTs', 'fromIndex', 'from', 'to', 'firstTs', 'las
 
 /** The records of the table as it is now. They may be read while it changes. */
 export function historyTableRecords(history: HistoryTable): Iterable<SnapshotRecord> {
-  const [values, erasures] = [numbers.map((name) => history[name]), frozenEntries(history.erasures)];
+  const values = numbers.map((name) => history[name]);
+  const erasures = frozenEntries(history.erasures);
   return {
     *[Symbol.iterator]() {
       yield ['history', ...values];

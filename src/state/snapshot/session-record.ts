@@ -17,7 +17,8 @@ export function* writeSession({ id, nonce, by, lastTs, acked, results }: Session
     weight += weightOfResult(numbered[1].result);
     if (weight < resultsPerRecord) continue;
     yield ['results', id, some];
-    [some, weight] = [[], 0];
+    some = [];
+    weight = 0;
   }
   if (some.length > 0) yield ['results', id, some];
 }

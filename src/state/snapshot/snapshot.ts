@@ -167,8 +167,10 @@ export interface FrozenState {
 /** The records of the tables. They must be consumed before the tables change. */
 export function writeRecords(parts: Parts, at: Moment): Iterable<SnapshotRecord> {
   const { keys, members, registry, tasks, sessions, idempotency } = parts;
-  const [tokens, agents] = [members.tokens(), registry.all()];
-  const [purged, orphans] = [tasks.purgedIds(), tasks.orphans()];
+  const tokens = members.tokens();
+  const agents = registry.all();
+  const purged = tasks.purgedIds();
+  const orphans = tasks.orphans();
   return write({ keys, members: members.all(), tokens, ...smallOf(parts), agents, purged, orphans, tasks, sessions, idempotency }, at);
 }
 
@@ -285,7 +287,8 @@ function writeMember({ nodeId: id, name, http, peer, promote, labels, spare }: M
 function readMember(fields: RecordFields): MemberRecord {
   const address = { nodeId: nodeId(fields.text()), name: fields.text(), http: fields.text(), peer: fields.text() };
   const promote = fields.boolean();
-  const [labels, spare] = [fields.maybe(asLabels), fields.maybe((each) => each.boolean())];
+  const labels = fields.maybe(asLabels);
+  const spare = fields.maybe((each) => each.boolean());
   return { ...address, promote, ...(labels === undefined ? {} : { labels }), ...(spare === undefined ? {} : { spare }) };
 }
 

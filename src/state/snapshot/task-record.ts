@@ -116,7 +116,10 @@ function writeStep({ index, state, agent, reason, by, note }: StoredTask['histor
 }
 
 function readStep(fields: RecordFields): StoredTask['history'][number] {
-  const [index, state, who, reason] = [fields.number(), fields.taskState(), fields.maybe(asAgent), fields.maybe(asText)];
+  const index = fields.number();
+  const state = fields.taskState();
+  const who = fields.maybe(asAgent);
+  const reason = fields.maybe(asText);
   return historyItem({ index, by: fields.maybe(asText) }, state, who, reason, fields.maybe(asText));
 }
 
@@ -204,7 +207,8 @@ export function writeExtras(extras: TaskExtras, place: number): SnapshotRecord {
 
 /** The record keeps a task's place among its extras, also if it has no others. */
 export function readExtras(fields: RecordFields): { readonly extras: TaskExtras | undefined; readonly place: number } {
-  const [options, place] = [readOptions(fields), fields.number()];
+  const options = readOptions(fields);
+  const place = fields.number();
   // With all its absent fields, V8 would keep the object as a hash table.
   const present = [...Object.entries(options), ...Object.entries(readGained(fields))].filter(([, value]) => value !== undefined);
   const extras: TaskExtras = Object.fromEntries(present);

@@ -7,7 +7,9 @@ export type TeamworkTables = Pick<ApplyContext, 'handles' | 'messages' | 'reserv
 
 /** The records of the handle key, messages and reservations as they are now. The tables may change meanwhile. */
 export function teamworkRecords(tables: TeamworkTables): Iterable<SnapshotRecord> {
-  const [{ key }, { messages, mailboxes }, reservations] = [tables.handles, tables.messages.freeze(), tables.reservations.all()];
+  const { key } = tables.handles;
+  const { messages, mailboxes } = tables.messages.freeze();
+  const reservations = tables.reservations.all();
   return {
     *[Symbol.iterator]() {
       if (key !== undefined) yield ['handlekey', key];

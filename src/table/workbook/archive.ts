@@ -75,7 +75,8 @@ export class WorkbookArchive {
 
   async *#textsOf(entry: FileEntry): AsyncGenerator<string> {
     const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
-    const [pieces, decoder] = [readable.getReader(), new TextDecoder('UTF-8', { fatal: true })];
+    const pieces = readable.getReader();
+    const decoder = new TextDecoder('UTF-8', { fatal: true });
     const stop = (): Promise<void> => pieces.cancel().catch(() => {});
     const unpacked = entry.getData(writable, { checkCrc32: true });
     // After an early failure, nothing else would end the stream.

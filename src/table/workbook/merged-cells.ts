@@ -20,7 +20,8 @@ export async function mergedCellsOf(sheet: WorkbookPart, mayHaveHeader: (line: n
   const merged = new Map<string, number>();
   const across = new Map<number, Map<number, number>>();
   let spans = 0;
-  let [text, rows] = ['', 0];
+  let text = '';
+  let rows = 0;
   for await (const piece of sheet.texts()) {
     limitCount((rows += piece.match(/<row[ />]/g)?.length ?? 0), workbookBounds.rows, 'rows');
     text = text.slice(-overlap) + piece;

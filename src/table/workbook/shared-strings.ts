@@ -7,10 +7,13 @@ export type SharedStrings = (index: number) => string | undefined;
 
 /** Keeps the texts of a workbook as UTF-8 outside the heap, where they take no more room than in their XML. */
 export async function readSharedStrings(part: WorkbookPart): Promise<SharedStrings> {
-  const [encoder, decoder] = [new TextEncoder(), new TextDecoder('UTF-8', { ignoreBOM: true })];
+  const encoder = new TextEncoder();
+  const decoder = new TextDecoder('UTF-8', { ignoreBOM: true });
   const bytes = new Uint8Array(part.size);
   const ends = new Uint32Array(Math.ceil(part.size / '<si/>'.length));
-  let [count, size, item] = [0, 0, ''];
+  let count = 0;
+  let size = 0;
+  let item = '';
   await readXml(part, {
     close(name, text, parent) {
       if (isShownText(name, parent))

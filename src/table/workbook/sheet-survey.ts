@@ -14,7 +14,9 @@ export class SheetSurvey {
 
   add({ line, cells, numbers, stored }: ShownRow): void {
     for (const { column, type, value, isFormula } of stored.cells) {
-      const [text = '', number, before] = [cells[column], numbers[column], this.#formats[column]];
+      const text = cells[column] ?? '';
+      const number = numbers[column];
+      const before = this.#formats[column];
       if (type === 'e') this.#count('error values are read as text', `${text} in ${cellAddress(column, line)}`);
       if (number?.format.kind === 'unknown') this.#count('numbers with an unknown format are read without it', cellAddress(column, line));
       if (isFormula && this.#formulas !== 'calculated') this.#formulas = value === '0' ? 'all zero' : 'calculated';

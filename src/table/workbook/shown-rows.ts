@@ -19,14 +19,17 @@ export interface CellNumber {
   readonly format: NumberFormat;
 }
 
-/** The days from the beginning of Excel's calendar to 1904, and to 1970. */
-const [daysTo1904, daysTo1970] = [1462, 25_569];
+/** The days from the beginning of Excel's calendar to 1904. */
+const daysTo1904 = 1462;
+/** The same to 1970. */
+const daysTo1970 = 25_569;
 
 /** The rows that show something. @throws WorkbookFlaw for a cell whose value the file lacks. */
 export async function* shownRows(rows: AsyncIterable<StoredRow>, workbook: Workbook): AsyncGenerator<ShownRow> {
   let total = 0;
   for await (const stored of rows) {
-    const [cells, numbers]: [string[], (CellNumber | undefined)[]] = [[], []];
+    const cells: string[] = [];
+    const numbers: (CellNumber | undefined)[] = [];
     let length = 0;
     for (const cell of stored.cells) {
       const content = contentOf(cell, stored.line, workbook);

@@ -28,7 +28,8 @@ export async function openWorkbook(bytes: ArchiveBytes): Promise<Workbook> {
   const main = await mainPartOf(archive);
   const links = await linksOf(archive, main);
   const sheets: Worksheet[] = [];
-  let [isFrom1904, asksForCalculation] = [false, false];
+  let isFrom1904 = false;
+  let asksForCalculation = false;
   await readXml(archive.part(main), {
     open(name, attributes, parent) {
       if (parent === undefined && name !== 'workbook') throw new WorkbookFlaw('foreign', 'an Office document, but no workbook');

@@ -15,7 +15,9 @@ export interface XmlVisitor {
 export async function* xmlPieces({ path, texts }: WorkbookPart, visitor: XmlVisitor): AsyncGenerator<void> {
   const open: string[] = [];
   const malformed = (): WorkbookFlaw => new WorkbookFlaw('damaged', `the XML of its part ${path} is cut off or malformed`);
-  let [text, sinceTag, openedAt] = ['', 0, -1];
+  let text = '';
+  let sinceTag = 0;
+  let openedAt = -1;
   const parser: Parser = new Parser(
     {
       onopentag(qualified, attributes) {

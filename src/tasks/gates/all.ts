@@ -49,7 +49,8 @@ export function closedGates(
 ): readonly GateName[] {
   const closed: GateName[] = [];
   for (const gate of taskGates) if (gate.isClosed(tables, task, ts)) closed.push(gate.name);
-  const [queue, { held }] = [tables.queues.of(task), tables.tasks.of(task.queue)];
+  const queue = tables.queues.of(task);
+  const { held } = tables.tasks.of(task.queue);
   let isPlain = task.extras?.key === undefined;
   for (const gate of queueGates) {
     const room = gate.room(queue, held, ts);

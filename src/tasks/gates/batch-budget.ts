@@ -51,7 +51,8 @@ export function roomInBudget(tables: Tables, task: Task): number {
   const batch = tables.batches.owning(task);
   if (batch?.budget === undefined || isFreeOfCharge(task)) return Infinity;
   if (exhaustionOf(batch) !== undefined) return 0;
-  const [rows, children] = [tables.tasks.heldOf(batch, 'rows'), tables.tasks.heldOf(batch, 'children')];
+  const rows = tables.tasks.heldOf(batch, 'rows');
+  const children = tables.tasks.heldOf(batch, 'children');
   const room = fitting(tables, task, batch, batch.budget.peak) - rows - children;
   return isUnpricedChild(batch.budget, task) ? Math.min(room, fitting(tables, task, batch, undefined) - children) : room;
 }

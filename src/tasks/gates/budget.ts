@@ -51,5 +51,6 @@ export const isExhausted = (queue: Queue, ts: number): boolean => budgetGate.roo
 export function spend(queue: Queue, ts: number, costOf: (account: Account) => number): void {
   const sum = (account: Account): number => Math.min(account.spent + Math.max(0, costOf(account)), Number.MAX_SAFE_INTEGER);
   const spent: Amounts = new Map(accountsOf(queue, ts).map((account) => [account.unit, sum(account)]));
-  [queue.spent, queue.spentTs] = [spent, ts];
+  queue.spent = spent;
+  queue.spentTs = ts;
 }

@@ -170,7 +170,8 @@ function lackText({ registry }: GateTables, { requires, swarm }: Task): string {
   const repository = repositoryAmong(requires);
   if (repository !== undefined && !hasWorkerUp({ registry }, repository)) return noWorkerText(repository);
   const needs = [...requires, ...(swarm === undefined ? [] : [`the swarm ${swarm}`])];
-  let [closest, looked]: [{ id: string; lacks: readonly string[] } | undefined, number] = [undefined, 0];
+  let closest: { id: string; lacks: readonly string[] } | undefined = undefined;
+  let looked: number = 0;
   for (const id of registry.able([], undefined)) {
     const lacks = needs.filter(
       (need, at) => !(at < requires.length ? registry.satisfies(id, [need], undefined) : registry.satisfies(id, [], swarm)),

@@ -12,7 +12,8 @@ export const keyGate: TaskGate = {
     return keys.holderOf(task) !== undefined || (task.extras.inOrder === true && keys.lineOf(task).next().value !== task);
   },
   why(tables, task, ts) {
-    const [key, holder] = [task.extras?.key, tables.tasks.keys.holderOf(task)];
+    const key = task.extras?.key;
+    const holder = tables.tasks.keys.holderOf(task);
     const older = task.extras?.inOrder === true ? olderThan(tables, task) : [];
     const [first] = older;
     if (first === undefined || (older.length === 1 && first === holder))

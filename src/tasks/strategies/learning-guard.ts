@@ -16,12 +16,15 @@ export class Costs {
   add(cost: number): void {
     // Old attempts fade, so that the guard notices when the agents change.
     const kept = this.count < maxSample ? 1 : 1 - 1 / maxSample;
-    [this.count, this.#sum, this.#squares] = [this.count * kept + 1, this.#sum * kept + cost, this.#squares * kept + cost * cost];
+    this.count = this.count * kept + 1;
+    this.#sum = this.#sum * kept + cost;
+    this.#squares = this.#squares * kept + cost * cost;
   }
 }
 
 const blockSize = 256;
-const [minSample, maxSample] = [64, 2048];
+const minSample = 64;
+const maxSample = 2048;
 /** Standard errors by which learning must cost more to be turned off. */
 const margin = 2.5;
 /** Blocks for which it is off the first time, and at the beginning of which every second one is a control. */
@@ -52,13 +55,15 @@ export class LearningGuard {
     if (this.#isHarmful) {
       this.#choices = -this.#offBlocks * blockSize;
       this.#offBlocks *= 2;
-      [this.#learned, this.#control] = [new Costs(), new Costs()];
+      this.#learned = new Costs();
+      this.#control = new Costs();
     }
     return costs;
   }
 
   get #isHarmful(): boolean {
-    const [learned, control] = [this.#learned, this.#control];
+    const learned = this.#learned;
+    const control = this.#control;
     return (
       Math.min(learned.count, control.count) >= minSample && learned.mean - control.mean > margin * Math.sqrt(learned.error + control.error)
     );

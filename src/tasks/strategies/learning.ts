@@ -18,13 +18,16 @@ interface Faded {
   count: number;
 }
 
-/** Limits of the remembered pairs of agent and type, and of types. The longest unused go first. */
-const [maxPairs, maxTypes] = [200_000, 20_000];
+// Limits of the remembered pairs of agent and type, and of types. The longest unused go first.
+const maxPairs = 200_000;
+const maxTypes = 20_000;
+/** The attempts of a type fade with a half-life of 200 attempts. */
+const typeFading = 0.5 ** (1 / 200);
 /**
- * The attempts of a type fade with a half-life of 200, those of one agent with 25. With 200 an agent that has become
- * slow would keep its work for so long that learning does harm.
+ * Those of one agent fade with a half-life of 25. With 200, an agent that has become slow would keep its work for so
+ * long that learning does harm.
  */
-const [typeFading, pairFading] = [0.5 ** (1 / 200), 0.5 ** (1 / 25)];
+const pairFading = 0.5 ** (1 / 25);
 /** The factor begins as if so many attempts had cost 1. */
 const prior = 10;
 /** Without it, an agent that fails fast would look fast and attract all the work. */

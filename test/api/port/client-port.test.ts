@@ -177,7 +177,8 @@ describe('api: clients that misbehave', () => {
   });
 
   it('serves the requests of one connection one after the other', async () => {
-    let [open, most] = [0, 0];
+    let open = 0;
+    let most = 0;
     server = clientServer((_request, response) => {
       most = Math.max(most, ++open);
       setImmediate(() => {
@@ -241,7 +242,8 @@ describe('api: clients that misbehave', () => {
       server.on('request', () => count++);
       const closed = new Promise((resolve) => server?.once('connection', (socket: Socket) => socket.once('close', resolve)));
       await new Promise<void>((resolve) => server?.listen(0, '127.0.0.1', resolve));
-      const [get, large] = [' HTTP/1.1\r\nHost: x\r\n', `POST / HTTP/1.1\r\nHost: x\r\n${rest}`];
+      const get = ' HTTP/1.1\r\nHost: x\r\n';
+      const large = `POST / HTTP/1.1\r\nHost: x\r\n${rest}`;
 
       await say(`GET /wait${get}\r\n${large.repeat(32)}`).catch(() => '');
       await closed;

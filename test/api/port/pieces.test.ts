@@ -112,7 +112,9 @@ describe('api: bytes that arrive in many records of TLS', () => {
 
   // Each chunk has a record of its own, because Node.js 26.15 joins the chunks that it reads together.
   describe('and are tiny chunks', () => {
-    const [chunked, tiny, end] = ['Transfer-Encoding: chunked\r\n', '1\r\na\r\n', '0\r\n\r\n'];
+    const chunked = 'Transfer-Encoding: chunked\r\n';
+    const tiny = '1\r\na\r\n';
+    const end = '0\r\n\r\n';
     const close = 'Connection: close\r\n';
     const noPools = { sharedChunks: 0, ownChunks: 0 };
 

@@ -47,7 +47,8 @@ describe('api: repeats of a request that still waits', () => {
 
 describe('api: repeats that go on together', () => {
   it('wait for a turn after the first request has failed, because each may be costly', async () => {
-    const [answers, calls] = [new FirstAnswers(), ['first']];
+    const answers = new FirstAnswers();
+    const calls = ['first'];
     const first = answers.give(['key'], () => Promise.reject(new Error('lost'))).catch(() => {});
 
     await answers.give(

@@ -49,7 +49,8 @@ describe('api: what arrives on a stream', () => {
   /** A stream with a room of 1 MiB, in a turn that never ends. */
   function stream(node = service, logger = silentLogger) {
     const timers = { after: () => () => {}, defer() {} };
-    const [socket, room] = [new QuietSocket(), streamRoom(timers, 2 ** 20)];
+    const socket = new QuietSocket();
+    const room = streamRoom(timers, 2 ** 20);
     const connection = new ClientConnection(socket, node, logger, timers, room);
     const arrive = (event: 'message' | 'ping' | 'pong', data: Buffer = Buffer.alloc(0)): void => {
       connection.onBytes(frame({ message: 0x82, ping: 0x89, pong: 0x8a }[event], data.length));
@@ -68,7 +69,8 @@ describe('api: what arrives on a stream', () => {
   });
 
   it('may meet a bug of the node, which is logged, unlike a mistake of the client', async () => {
-    const [bug, logged] = [new TypeError('a bug'), new Array<unknown>()];
+    const bug = new TypeError('a bug');
+    const logged = new Array<unknown>();
     const node = { leader: service.leader, state: () => service.state(), status: () => service.status() };
     const { arrive } = stream(node as never, { ...silentLogger, error: ({ err }) => logged.push(err) });
     node.status = () => {
@@ -116,7 +118,8 @@ describe('api: what arrives on a stream', () => {
   });
 
   it('counts the fragments of a message, also behind the end of another and between pongs', () => {
-    const [together, single] = [stream(), stream()];
+    const together = stream();
+    const single = stream();
     const fragments = Array.from({ length: 200 }, (_, k) => frame(k === 0 ? 0x02 : 0, 1));
 
     together.connection.onBytes(Buffer.concat([frame(0x82, 1), ...fragments]));

@@ -79,7 +79,8 @@ describe('api: results over the stream @slow', function () {
 
   it('needs the scope read, at the end of the wait too', async () => {
     const { id } = await admin.tasks.submit({ type: 'nobody' });
-    const [submitting, reading] = [await ask('POST', 'tokens', { scopes: ['submit'] }), await ask('POST', 'tokens', { scopes: ['read'] })];
+    const submitting = await ask('POST', 'tokens', { scopes: ['submit'] });
+    const reading = await ask('POST', 'tokens', { scopes: ['read'] });
     expect(await codeOf(clientWith(submitting.token).tasks.result(id))).to.equal('forbidden');
     const revoked = clientWith(reading.token);
     const result = codeOf(revoked.tasks.result(id));

@@ -25,7 +25,8 @@ const none = undefined;
 /** The plain definition of a claim, without shortcuts. */
 function claims(s: Statement, v: Value, r2: number, k: 0 | 1): boolean {
   if (r2 === 0) return true;
-  const [fr, pv] = [s.frozen[k], s.previous[k]];
+  const fr = s.frozen[k];
+  const pv = s.previous[k];
   return fr !== undefined && fr.view >= r2 && (fr.value === v || (pv !== undefined && pv.view >= r2));
 }
 
@@ -52,7 +53,8 @@ const anyStatement = (view: number): fc.Arbitrary<Statement> => {
   const before = fc.option(fc.record({ view: fc.nat(view), value }), { nil: none });
   return fc.record({ frozen: fc.tuple(last, last, last, last), previous: fc.tuple(before, before) }).map(({ frozen, previous }) => {
     const kept = ([0, 1] as const).map((phase) => {
-      const [fr, pv] = [frozen[phase], previous[phase]];
+      const fr = frozen[phase];
+      const pv = previous[phase];
       return fr !== undefined && pv !== undefined && pv.view < fr.view && pv.value !== fr.value ? pv : undefined;
     });
     return statement({ view, frozen, previous: [kept[0], kept[1]] });

@@ -140,7 +140,9 @@ describe('byzantine: the ballot box', () => {
 
   it('vouches for the very ballots and expiries that it holds, and for no copy', () => {
     const taken = box();
-    const [first, second, expiry] = [sign.by(1, 0), sign.by(1, 1), sign.expiryBy(2, motion, 0)];
+    const first = sign.by(1, 0);
+    const second = sign.by(1, 1);
+    const expiry = sign.expiryBy(2, motion, 0);
     for (const ballot of [first, second]) taken.addBallot(ballot);
     taken.addExpiry(expiry);
 
@@ -214,7 +216,8 @@ describe('byzantine: witnesses', () => {
     expect(faultOf(motion, sign, { ...good, ...all }), 'one of each member').to.equal(undefined);
   });
 
-  const [first, second] = [sign.by(0, 0), sign.by(1, 0)];
+  const first = sign.by(0, 0);
+  const second = sign.by(1, 0);
   const table = [
     ['it is for a different proposal', { ...good, proposal: good.value }],
     ['its outcome must have one byte per item', { ...good, outcome: Uint8Array.of(0, 0) }],

@@ -43,7 +43,8 @@ describe('byzantine: gathering attestations', () => {
 
   it('holds on to the first word of a member that says two things, and shows both', () => {
     const attestations = new Attestations(proposal, trust);
-    const [first, second] = [by(0, [0]), by(0, [1])];
+    const first = by(0, [0]);
+    const second = by(0, [1]);
     attestations.add(first);
 
     expect(attestations.add(second)).to.deep.equal({ kind: 'double_attestation', proposal: proposal.id, member: 0, first, second });

@@ -85,7 +85,8 @@ describe('byzantine: epochs', () => {
   });
 
   it('asks for no certificate of fewer than four, nor where membership is not guarded', () => {
-    const [three, four] = [founders(3), founders(4)];
+    const three = founders(3);
+    const four = founders(4);
     const open = { ...rules, guardMembership: false };
     const link = (current: EpochConfiguration): EpochLink => ({
       configuration: next(current, [...idsOf(current), stranger(current)]),

@@ -54,7 +54,8 @@ describe('byzantine: evidence that convinces others', () => {
   });
 
   it('is not an expiry that names all items of the other', () => {
-    const [some, more] = [expiry(2, 0b01), expiry(2, 0b11)];
+    const some = expiry(2, 0b01);
+    const more = expiry(2, 0b11);
     const evidence = { kind: 'double_expiry', proposal: proposal.id, member: 2 } as const;
 
     expect(isProven({ ...evidence, first: some, second: more }, trust)).to.equal(false);
@@ -62,14 +63,16 @@ describe('byzantine: evidence that convinces others', () => {
   });
 
   it('has right signatures', () => {
-    const [first, second] = [electorate.ballot(2, proposal, [0]), electorate.ballot(2, proposal, [1])];
+    const first = electorate.ballot(2, proposal, [0]);
+    const second = electorate.ballot(2, proposal, [1]);
 
     expect(isProven(ballots(first, { ...second, signature: first.signature }), trust)).to.equal(false);
     expect(isProven(ballots(first, second, 9), trust)).to.equal(false);
   });
 
   it('is never something that only its receiver could check', () => {
-    const [before, after] = [firstStatement(1), firstStatement(1)];
+    const before = firstStatement(1);
+    const after = firstStatement(1);
 
     expect(isProven({ kind: 'equivocation_mac', proposal: proposal.id, member: 2, before, after, why: 'a vote changed' }, trust)).to.equal(
       false,

@@ -196,7 +196,8 @@ describe('byzantine: what no valid signature makes right', () => {
 });
 
 describe('byzantine: remembered signatures at the edges', () => {
-  const [key, good] = [new Uint8Array(32), new Uint8Array(64)];
+  const key = new Uint8Array(32);
+  const good = new Uint8Array(64);
 
   it('are of messages up to 128 bytes, and are compared to their last byte', () => {
     let checks = 0;

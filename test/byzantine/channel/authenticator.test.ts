@@ -37,7 +37,8 @@ const refusalOf = (by: Authenticator, frame: Uint8Array, link = 0, nowMs = 0): F
 
 describe('byzantine: authenticated frames', () => {
   it('reach the one they are for, whichever implementation made the tag', () => {
-    const [a, b] = [member(0), member(1, { hashes: nobleHashes })];
+    const a = member(0);
+    const b = member(1, { hashes: nobleHashes });
     introduce(a, b);
 
     expect(b.open(sealed(a, 1), 0, 0)).to.deep.equal({ ok: true, from: 0, payload });
@@ -46,8 +47,10 @@ describe('byzantine: authenticated frames', () => {
 
   it('have this tag', () => {
     // Derives the key and tag step by step, with node:crypto only.
-    const [one, two] = [createAgreementKey(), createAgreementKey()];
-    const [a, b] = [member(0, { ownKey: { key: one, generation: 3 } }), member(1, { ownKey: { key: two, generation: 8 } })];
+    const one = createAgreementKey();
+    const two = createAgreementKey();
+    const a = member(0, { ownKey: { key: one, generation: 3 } });
+    const b = member(1, { ownKey: { key: two, generation: 8 } });
     introduce(a, b);
     const numbers = (...values: readonly (readonly [bytes: number, value: number])[]): Buffer =>
       Buffer.concat(
@@ -67,7 +70,8 @@ describe('byzantine: authenticated frames', () => {
         .update(frame.subarray(0, -32))
         .digest('hex');
 
-    const [there, back] = [sealed(a, 1), sealed(b, 0)];
+    const there = sealed(a, 1);
+    const back = sealed(b, 0);
 
     const infoThere = Buffer.concat([Buffer.from('mac'), numbers([2, 0], [2, 1], [4, 3], [4, 8]), one.publicKey, two.publicKey]);
     const infoBack = Buffer.concat([Buffer.from('mac'), numbers([2, 1], [2, 0], [4, 8], [4, 3]), two.publicKey, one.publicKey]);
@@ -76,7 +80,8 @@ describe('byzantine: authenticated frames', () => {
   });
 
   it('are refused when any one bit is flipped', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
     introduce(a, b);
     const frame = sealed(a, 1);
 
@@ -88,7 +93,8 @@ describe('byzantine: authenticated frames', () => {
   });
 
   it('can be read from any bytes without an error', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
     introduce(a, b);
     const frame = sealed(a, 1);
 
@@ -98,7 +104,9 @@ describe('byzantine: authenticated frames', () => {
   });
 
   it("can't be sent back, on to another, or again", () => {
-    const [a, b, c] = [member(0), member(1), member(2)];
+    const a = member(0);
+    const b = member(1);
+    const c = member(2);
     introduce(a, b, c);
     const frame = sealed(a, 1);
 
@@ -110,14 +118,16 @@ describe('byzantine: authenticated frames', () => {
   });
 
   it('are refused from a sender beyond the members', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
     introduce(a, b);
 
     expect(refusalOf(b, sealed(a, 1).with(16, 4), 4)).to.equal('not_a_member');
   });
 
   it('have keys of one direction: a frame with its ends exchanged has a wrong tag', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
     introduce(a, b);
     const frame = sealed(a, 1);
     // Bytes 16 to 19 are the sender and the receiver; both generations are 1.
@@ -146,7 +156,8 @@ describe('byzantine: authenticated frames', () => {
   });
 
   it('are not made for, and not taken from, a member whose key is not known', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
 
     expect(a.knows(1)).to.equal(false);
     expect(a.seal(1, payload)).to.equal(undefined);
@@ -158,7 +169,9 @@ describe('byzantine: authenticated frames', () => {
 
 describe('byzantine: frames to all', () => {
   it('have a tag for each, and may come from anyone', () => {
-    const [a, b, c] = [member(0), member(1), member(2)];
+    const a = member(0);
+    const b = member(1);
+    const c = member(2);
     introduce(a, b, c);
 
     const frame = a.sealForAll(payload);
@@ -174,7 +187,9 @@ describe('byzantine: frames to all', () => {
   });
 
   it("can't be changed by a node that passes them on", () => {
-    const [a, b, c] = [member(0), member(1), member(2)];
+    const a = member(0);
+    const b = member(1);
+    const c = member(2);
     introduce(a, b, c);
     const frame = a.sealForAll(payload);
     const changed = frame.slice();
@@ -185,7 +200,8 @@ describe('byzantine: frames to all', () => {
   });
 
   it('reach one that has just changed its key', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
     introduce(a, b);
     const frame = a.sealForAll(payload);
 
@@ -198,9 +214,11 @@ describe('byzantine: frames to all', () => {
 
 describe('byzantine: generations of keys', () => {
   it('overlap for two seconds after the next is announced', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
     introduce(a, b);
-    const [first, second] = [sealed(a, 1), sealed(a, 1)];
+    const first = sealed(a, 1);
+    const second = sealed(a, 1);
 
     a.rotate({ key: createAgreementKey(), generation: 2 }, 5000);
     expect(b.learn(a.announcement(), 5000)).to.equal('new');
@@ -223,7 +241,8 @@ describe('byzantine: generations of keys', () => {
   it('cost one derivation for each pair and direction, which is forgotten when either side has a new key', () => {
     let derived = 0;
     const hashes: Hashes = { ...nodeHashes, hkdf: (...given) => (derived++, nodeHashes.hkdf(...given)) };
-    const [a, b] = [member(0), member(1, { hashes })];
+    const a = member(0);
+    const b = member(1, { hashes });
     introduce(a, b);
     const frames = [1, 2, 3, 4].map(() => sealed(a, 1));
     const next = (): OwnKey => ({ key: createAgreementKey(), generation: 2 });
@@ -235,9 +254,11 @@ describe('byzantine: generations of keys', () => {
   });
 
   it('overlap at the receiver that changed its key too', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
     introduce(a, b);
-    const [first, second] = [sealed(a, 1), sealed(a, 1)];
+    const first = sealed(a, 1);
+    const second = sealed(a, 1);
 
     b.rotate({ key: createAgreementKey(), generation: 2 }, 5000);
 
@@ -246,7 +267,8 @@ describe('byzantine: generations of keys', () => {
   });
 
   it('never go back, and have one key each', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
     const old = a.announcement();
     b.learn(old, 0);
     expect(b.learn(old, 0)).to.equal('known');
@@ -260,7 +282,8 @@ describe('byzantine: generations of keys', () => {
   });
 
   it('of a restarted node make its earlier frames worthless', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
     introduce(a, b);
     const early = sealed(a, 1);
     const restarted = member(0, { boot: 2, ownKey: { key: createAgreementKey(), generation: 2 } });
@@ -304,7 +327,8 @@ describe('byzantine: generations of keys', () => {
   });
 
   it('are announced by bytes that no frame starts with', () => {
-    const [a, b] = [member(0), member(1)];
+    const a = member(0);
+    const b = member(1);
     introduce(a, b);
 
     expect(isAnnouncement(a.announcement())).to.equal(true);

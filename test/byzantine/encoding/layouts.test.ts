@@ -128,7 +128,8 @@ describe('byzantine: the layout of records', () => {
     });
 
     it('holds twelve different values', () => {
-      const [voteOf, value] = [(byte: number) => vote(0, someDigest(byte)), someDigest];
+      const voteOf = (byte: number) => vote(0, someDigest(byte));
+      const value = someDigest;
       const full = recordOf({
         frozen: [voteOf(1), voteOf(2), voteOf(3), voteOf(4)],
         previous: [voteOf(5), voteOf(6)],

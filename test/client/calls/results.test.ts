@@ -64,7 +64,8 @@ describe('client: results over the stream', () => {
 
   it('ends one wait with its signal and all with the client, and the node forgets them', async () => {
     const abort = new AbortController();
-    const [one, other] = [codeOf(client.tasks.result('t', abort)), codeOf(client.tasks.result('t'))];
+    const one = codeOf(client.tasks.result('t', abort));
+    const other = codeOf(client.tasks.result('t'));
     await cluster.run(100);
 
     abort.abort();

@@ -135,7 +135,8 @@ describe('client: storing a secret at a node that may lie', () => {
       const [configuration, certificate] = link.map((bytes) => Buffer.from(bytes).toString('base64'));
       return { request: () => Promise.resolve({ links: [{ configuration, certificate }] }) };
     };
-    const [liar, honest] = [showing(five), showing(members)];
+    const liar = showing(five);
+    const honest = showing(members);
 
     expect(await put(await keysOf(five), ids, founders.genesis, [liar]), 'undisputed').to.have.length(5);
     expect(await put(await keysOf(five), ids, founders.genesis, [liar, honest, honest, honest])).to.have.members(ids);
@@ -172,7 +173,8 @@ describe('client: storing a secret at a node that may lie', () => {
 describe('client: reading a secret at a node that may lie', () => {
   it('takes only the value that the members approved', async () => {
     const [node = nodeId('none')] = ids;
-    const [reader, own] = [await createSealKey(), await createSealKey()];
+    const reader = await createSealKey();
+    const own = await createSealKey();
     const [publicKey, holder] = [reader, own].map((key) => textOfBytes(key.publicKey)) as [string, string];
     const place = { cluster: 'c', name: 's', after: 0 };
     const holders = ids.slice(0, 2).map((id) => ({ node: id, generation: 1, key: holder }));

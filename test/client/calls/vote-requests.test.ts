@@ -5,7 +5,8 @@ import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 describe('client: the requests for votes', () => {
   /** `sizes` has the number of votes in each request. */
   function requestsTo(answer: (body: object) => Promise<unknown>) {
-    const [time, sizes] = [new MemoryCluster(0), new Array<number>()];
+    const time = new MemoryCluster(0);
+    const sizes = new Array<number>();
     const request = (_method: string, _path: string, { body }: { body: object }) => (sizes.push([body].flat().length), answer(body));
     const requests = new VoteRequests({ surroundings: time, cells: { http: { request } } } as never);
     return { time, sizes, ask: (kind = 'k') => requests.untilEnd({ kind, subject: 's', payload: '', options: [] }, {}) };

@@ -40,7 +40,8 @@ const putIn = (session: number, seq: number): Uint8Array =>
 describe('api: stream', () => {
   it('takes no write for a session that another client opened', async () => {
     const cluster = new MemoryCluster();
-    const [owner, other] = [new RawClient(cluster), new RawClient(cluster)];
+    const owner = new RawClient(cluster);
+    const other = new RawClient(cluster);
     const [[, , session] = []] = await owner.ask([1, 'open', 'a nonce']);
 
     const [refused] = await other.ask([1, 'w', putIn(Number(session), 1)]);
@@ -63,7 +64,8 @@ describe('api: stream', () => {
 
   it('decodes no message whose millions of values would fill the memory', async () => {
     const cluster = new MemoryCluster();
-    const [client, other] = [new RawClient(cluster), new RawClient(cluster)];
+    const client = new RawClient(cluster);
+    const other = new RawClient(cluster);
     await cluster.run(10);
     const values = 3_000_000;
     const head = Buffer.from('919301a3676574dd00000000', 'hex');
@@ -373,7 +375,8 @@ describe('api: stream', () => {
 
   it('closes only the stream when an event cannot be packed', async () => {
     const cluster = new MemoryCluster();
-    const [reader, other] = [new RawClient(cluster), new RawClient(cluster)];
+    const reader = new RawClient(cluster);
+    const other = new RawClient(cluster);
     await reader.ask([7, 'sub', 0, [], 0]);
     let isClosed = false;
     reader.socket.on('close', () => (isClosed = true));
@@ -407,7 +410,8 @@ describe('api: stream', () => {
   for (const [what, count, request, question, most] of floods)
     it(`answers a client while another one ${what} @slow`, async () => {
       const cluster = new MemoryCluster();
-      const [busy, other] = [new RawClient(cluster), new RawClient(cluster)];
+      const busy = new RawClient(cluster);
+      const other = new RawClient(cluster);
       await cluster.run(10);
       let answeredBefore = -1;
       other.socket.on('message', () => {

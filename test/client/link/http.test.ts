@@ -124,7 +124,8 @@ describe('client: HTTP', () => {
 
   it('passes a frozen node also if the caller has given up before its time was over', async () => {
     serve(hang, () => answer('well'));
-    const [client, caller] = [http(), new AbortController()];
+    const client = http();
+    const caller = new AbortController();
     cluster.after(500, () => caller.abort());
     expect(await codeOf(client.request('GET', '/v1/status', { signal: caller.signal }))).to.equal('aborted');
     await cluster.run(3500);

@@ -105,7 +105,8 @@ describe('client: the writes of one turn', () => {
     const task = { type: 't', requires: ['a'], labels: { n: '1' } };
 
     const first = client.tasks.submit(task);
-    [task.requires[0], task.labels.n] = ['b', '2'];
+    task.requires[0] = 'b';
+    task.labels.n = '2';
     await ends(first, client.tasks.submit(task));
 
     expect([...cluster.state.tasks].map(({ requires, extras }) => `${requires.join()}${extras?.labels?.['n']}`)).to.deep.equal([

@@ -121,7 +121,10 @@ describe('client: a call where a node cannot serve', () => {
     it(`says that the quorum is lost if the nodes are: ${order}`, async () => {
       const cluster = new MemoryCluster(3);
       const manners = order.split(' ');
-      for (const [i, node] of cluster.nodes.entries()) [node.refusal, node.isDown] = ['no_quorum', manners[i] === 'dead'];
+      for (const [i, node] of cluster.nodes.entries()) {
+        node.refusal = 'no_quorum';
+        node.isDown = manners[i] === 'dead';
+      }
       const connect = cluster.connect.bind(cluster);
       const hung = (): VirtualSocket =>
         VirtualSocket.connect(
@@ -560,7 +563,8 @@ describe('client: arguments of programs without types', () => {
       const cluster = new MemoryCluster();
       const client = cluster.client();
 
-      const [before, put] = [failureOf(call(client)), client.kv.put('k', 'v')];
+      const before = failureOf(call(client));
+      const put = client.kv.put('k', 'v');
       expect(codeOf(await cluster.outcome(before))).to.equal('invalid_argument');
       await cluster.outcome(put);
 

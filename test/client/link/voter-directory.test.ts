@@ -68,7 +68,8 @@ const clients: Readonly<Record<string, (env: Env) => Promise<string>>> = {
 };
 
 describe('client: a context and its voters @slow', () => {
-  let [home, env] = ['', {} as Env];
+  let home = '';
+  let env = {} as Env;
   let given: Lister;
   let other: Lister;
   const store = (...endpoints: string[]): Promise<void> =>
@@ -77,7 +78,8 @@ describe('client: a context and its voters @slow', () => {
   beforeEach(async () => {
     home = mkdtempSync(join(tmpdir(), 'quorate-voters-'));
     env = { HOME: home };
-    [given, other] = [new Lister(), new Lister()];
+    given = new Lister();
+    other = new Lister();
     await Promise.all([given, other].map(({ server }) => once(server, 'listening')));
     given.members = other.members = [given.listed(), other.listed()];
     writeFileSync(join(home, 'token'), '\uFEFFsecret\r\n');
@@ -147,7 +149,8 @@ describe('client: a context and its voters @slow', () => {
     it(`let ${name} drop the endpoint of a node that has left, whatever it says later`, async () => {
       await ask(env);
       given.state = 'broken';
-      [other.members, other.index] = [[other.listed()], 2];
+      other.members = [other.listed()];
+      other.index = 2;
       await ask(env);
 
       given.state = 'up';
@@ -173,7 +176,8 @@ describe('client: a context and its voters @slow', () => {
       await ask(env);
 
       given.state = 'broken';
-      [other.members, other.index] = [[other.listed()], 2];
+      other.members = [other.listed()];
+      other.index = 2;
 
       expect(await ask(env)).to.equal(other.url);
     });

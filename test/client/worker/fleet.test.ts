@@ -21,7 +21,8 @@ describe('client: a worker in a fleet', () => {
   it('sends output only with its renewals while the node is unhurried, and at once afterwards', async () => {
     const { heartbeat } = client.tasks;
     const moments = new Set<number>();
-    let [unhurried, written] = [true, 0];
+    let unhurried = true;
+    let written = 0;
     client.tasks.heartbeat = async (...renewal) => (moments.add(cluster.now()), { ...(await heartbeat(...renewal)), unhurried });
     worker.onTask('t', async (_, context) => {
       for (;;) {
@@ -85,7 +86,8 @@ describe('client: a worker in a fleet', () => {
     await cluster.run(5000);
     const { surroundings } = client;
     const after = surroundings.after.bind(surroundings);
-    let [timers, messages] = [0, 0];
+    let timers = 0;
+    let messages = 0;
     // The cluster's own steps are shorter.
     surroundings.after = (ms, job) => ((timers += Number(ms > 10)), after(ms, job));
     for (const socket of nodeAt(0).sockets) socket.on('message', () => messages++);

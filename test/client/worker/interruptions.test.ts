@@ -20,7 +20,8 @@ describe('client: a worker that is interrupted for longer than a lease', () => {
   async function begin(leaseMs = 10_000): Promise<Worker> {
     cluster = new MemoryCluster();
     client = cluster.client();
-    [signals, errors] = [[], []];
+    signals = [];
+    errors = [];
     const worker = createWorker({ client, agent: { id: 'w', capabilities: [] }, onError: (error) => errors.push(String(error)) });
     worker.onTask('t', (_, { signal }) => (signals.push(signal), new Promise<void>((resolve) => cluster.after(5000, resolve))));
     await cluster.outcome(worker.start());

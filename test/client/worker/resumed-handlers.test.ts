@@ -66,7 +66,8 @@ async function outcomeOf(whole: Code, step: (name: string, call: Call) => Promis
       return value;
     }
     const begin = (): Promise<unknown>[] => code.parts.map((part, at) => run(part, `${name}.${at}`));
-    const [first, second] = [() => run(code.parts[0], `${name}.0`), () => run(code.parts[1], `${name}.1`)];
+    const first = () => run(code.parts[0], `${name}.0`);
+    const second = () => run(code.parts[1], `${name}.1`);
     switch (code.is) {
       case 'all':
         return await Promise.all(begin());
@@ -115,7 +116,9 @@ async function asOrdinaryCode(code: Code): Promise<{ readonly outcome: string; r
 
 /** Runs the code as a handler, whose worker is replaced after the chosen answers. A last sleep replays all steps. */
 async function asHandler(code: Code, isResumedAfter: (answers: number) => boolean) {
-  const [cluster, service, outcomes] = [new MemoryCluster(1), new Service(), new Set<string>()];
+  const cluster = new MemoryCluster(1);
+  const service = new Service();
+  const outcomes = new Set<string>();
   const start = async () => {
     const client = cluster.client();
     const worker = createWorker({ client, agent: { id: 'w', capabilities: [] }, onError() {} });

@@ -88,7 +88,8 @@ describe('client: a worker with a run of tasks', () => {
   });
 
   it('serializes each result once, before the next handler can change it', async () => {
-    let [last, calls] = ['', 0];
+    let last = '';
+    let calls = 0;
     const result = { toJSON: () => (calls++, last) };
 
     await work(async ({ id }) => ((last = id), result), 1);

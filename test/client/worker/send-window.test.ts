@@ -99,9 +99,11 @@ describe('client: a worker whose handlers are quicker than its link @slow', () =
     link.travelMs = 50;
     await submit(3000);
     const { complete } = client.tasks;
-    let [inFlight, most] = [0, 0];
+    let inFlight = 0;
+    let most = 0;
     client.tasks.complete = (...given) => ((most = Math.max(most, ++inFlight)), complete(...given).finally(() => inFlight--));
-    const [first, second] = [wait(2000), wait(5000)];
+    const first = wait(2000);
+    const second = wait(5000);
 
     await started('w', 1500, () => (runs <= 1500 ? first : second));
     await link.run(6000);

@@ -400,14 +400,16 @@ describe('client: the steps of a handler', () => {
   }
   const honest: Record<string, (ctx: TaskContext) => Promise<unknown>> = {
     'is awaited later': async (ctx) => {
-      const [early, nap] = [slow(ctx, 'a'), ctx.sleep('nap', 1)];
+      const early = slow(ctx, 'a');
+      const nap = ctx.sleep('nap', 1);
       return [await early, await nap];
     },
     'loses against a timer': async (ctx) => await Promise.race([slow(ctx, 'a'), delay(10)]),
     'loses against a value': async (ctx) => await Promise.race([slow(ctx, 'a'), Promise.resolve(1)]),
     'belongs to a loser that awaits it later': async (ctx) => {
       const both = async () => {
-        const [a, b] = [slow(ctx, 'a'), slow(ctx, 'b')];
+        const a = slow(ctx, 'a');
+        const b = slow(ctx, 'b');
         return [await a, await b];
       };
       return await Promise.any([both(), ctx.step('quick', () => 1)]);

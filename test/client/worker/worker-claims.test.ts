@@ -180,8 +180,12 @@ describe('client: claims of a worker', () => {
 
   for (const leaseMs of [30_000, 60_000])
     it(`sends its renewals between handlers that block, after a task with a lease of ${leaseMs} ms`, async () => {
-      let [blockedMs, isUnsent, isTurnOver] = [0, false, true];
-      const [now, after, { heartbeat }] = [cluster.now.bind(cluster), cluster.after.bind(cluster), client.tasks];
+      let blockedMs = 0;
+      let isUnsent = false;
+      let isTurnOver = true;
+      const now = cluster.now.bind(cluster);
+      const after = cluster.after.bind(cluster);
+      const { heartbeat } = client.tasks;
       cluster.now = () => now() + blockedMs;
       // Overdue timers fire together.
       cluster.after = (ms, job) => after(ms === 50 ? 1 : ms, job);
@@ -299,7 +303,8 @@ describe('client: claims of a worker', () => {
   });
 
   it('stops no handler with a long lease that has blocked the process for two thirds of the time to live', async () => {
-    let [runs, blockedMs] = [0, 0];
+    let runs = 0;
+    let blockedMs = 0;
     const now = cluster.now.bind(cluster);
     cluster.now = () => now() + blockedMs;
     const running = worker({}).onTask('t', async (task, context) => {
@@ -542,7 +547,8 @@ describe('client: claims of a worker', () => {
     const { claim } = client.agents;
     client.agents.claim = (...given) =>
       claim(...given).catch((error: unknown) => new Promise((_, reject) => cluster.after(3000, () => reject(error))));
-    const [old, next] = [worker({}).onTask('t', timed), worker({}).onTask('t', timed)];
+    const old = worker({}).onTask('t', timed);
+    const next = worker({}).onTask('t', timed);
     await cluster.outcome(old.start());
     cluster.apply({ op: 'AgentsDown', agents: [{ agent: agentId('w'), generation: old.generation }] });
     await cluster.run(1000);

@@ -774,7 +774,8 @@ describe('client: worker', () => {
   });
 
   it('waits while another process has its name, and goes on after that', async () => {
-    const [first, second] = [worker().onTask('t', work(8000)), worker().onTask('t', work(8000))];
+    const first = worker().onTask('t', work(8000));
+    const second = worker().onTask('t', work(8000));
     await cluster.outcome(first.start());
     await cluster.outcome(second.start());
     await cluster.run(1000);

@@ -79,10 +79,8 @@ describe('agent run --worktree: no task pays for its environment @slow', () => {
   it('names the flag at its start if branches or worktrees have no place', async () => {
     shop.git(shop.first, 'branch', 'quorate');
     writeFileSync(`${shop.first}.work`, '');
-    const [elsewhere, prefixed] = [
-      ['--worktree-dir', join(shop.root, 'work')],
-      ['--branch-prefix', 'agents'],
-    ];
+    const elsewhere = ['--worktree-dir', join(shop.root, 'work')];
+    const prefixed = ['--branch-prefix', 'agents'];
     const refusals = { '--branch-prefix': elsewhere, '--worktree-dir': prefixed, 'inside the checkout': ['--worktree-dir', 'work'] };
     for (const [why, flags] of Object.entries(refusals)) {
       const worker = start(shop.first, 'true', ...flags);

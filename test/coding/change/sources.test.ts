@@ -41,7 +41,8 @@ describe('agent run --worktree: a change knows where it belongs @slow @soak', ()
   });
 
   it('waits for the stopped worker of its repository', async () => {
-    const [stranger, own] = [start(blog(), 'true'), start(shop.first, 'true')];
+    const stranger = start(blog(), 'true');
+    const own = start(shop.first, 'true');
     await Promise.all([stranger, own].map(idOf));
     await own.stop('SIGTERM');
 

@@ -73,7 +73,8 @@ describe("a commit of a worktree is the tool's work @slow", () => {
       const repository = await openRepository(shop.first, {}, shop.env);
       const treeAfter = (saved?: string) =>
         withScratchWorktree(repository, base, async (worktree) => {
-          const [place, { files }] = [{ cwd: worktree.folder, env: shop.env }, worktree.snapshots(base, 1, bareBaseline)];
+          const place = { cwd: worktree.folder, env: shop.env };
+          const { files } = worktree.snapshots(base, 1, bareBaseline);
           if (saved !== undefined) await files.restore(saved);
           execSync(setup, place);
           const baseline = await files.baselineFrom(saved ?? base);

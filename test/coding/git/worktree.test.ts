@@ -44,7 +44,8 @@ describe('agent run: a worktree @slow', () => {
   });
 
   it('goes after 7 days with its files committed, unless it is in use', async () => {
-    const [left, busy] = [await used('left'), await used('busy')];
+    const left = await used('left');
+    const busy = await used('busy');
     await left.lock.release();
     const after = async (days: number) => {
       await sweep(repository, Date.now() + days * dayMs, (text) => expect.fail(text));

@@ -34,8 +34,11 @@ ENABLED = false
 export async function startGitea(users: readonly string[]) {
   const installed = await run('sh', ['-c', 'command -v gitea']).catch(() => undefined);
   if (installed === undefined) return undefined;
-  const [folder, port] = [mkdtempSync(join(tmpdir(), 'quorate-gitea-')), await freePorts(1)];
-  const [program, settings, url] = [join(folder, 'gitea'), join(folder, 'app.ini'), `http://127.0.0.1:${port}`];
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-gitea-'));
+  const port = await freePorts(1);
+  const program = join(folder, 'gitea');
+  const settings = join(folder, 'app.ini');
+  const url = `http://127.0.0.1:${port}`;
   // Gitea refuses to run as root, and another user may have no way to the program.
   const user = process.getuid?.() === 0 ? { uid: nobody, gid: nobody } : undefined;
   copyFileSync(installed.stdout.trim(), program);

@@ -72,11 +72,9 @@ export class GitHubMock {
     if (this.forbidden.includes(operation)) return send(403, {}, '{"message": "Resource not accessible by personal access token"}');
     if (responses[302] !== undefined && responses[200] === undefined)
       return send(302, { location: this.handlers[operation]?.({ url, body }) });
-    const [status, page, all] = [
-      body === null ? 200 : 201,
-      Number(url.searchParams.get('page') ?? 1),
-      this.handlers[operation]?.({ url, body }),
-    ];
+    const status = body === null ? 200 : 201;
+    const page = Number(url.searchParams.get('page') ?? 1);
+    const all = this.handlers[operation]?.({ url, body });
     const { schema } = this.#resolved(responses[status]).content['application/json'];
     const answer = this.#completed(schema, Array.isArray(all) ? all.slice(page - 1, page) : all);
     this.#check(schema, answer);

@@ -139,7 +139,8 @@ describe('landing @slow', () => {
     await land();
     shop.git(shop.remote, 'branch', '-m', 'main', 'elsewhere');
 
-    const [started, followed] = [await line('land --batch night --onto main'), await land()];
+    const started = await line('land --batch night --onto main');
+    const followed = await land();
 
     for (const { out } of [started, followed]) expect(out).to.contain('1 of 1 were merged earlier').and.not.contain('landed');
     expect(followed.code).to.equal(1);

@@ -116,7 +116,8 @@ describe('pull requests at a real Gitea @slow', () => {
   });
 
   it("lead into a protected main, with revisions for a writer's comment and a failed status @soak", async () => {
-    const [{ must, ask, url, tokens }, repo] = [gitea, '/repos/owner/shop'];
+    const { must, ask, url, tokens } = gitea;
+    const repo = '/repos/owner/shop';
     await must('owner', 'POST', '/user/repos', { name: 'shop' });
     await must('owner', 'PUT', `${repo}/collaborators/writer`, { permission: 'write' });
     shop.git(shop.first, 'remote', 'set-url', 'origin', `${url.replace('//', `//owner:${tokens['owner']}@`)}/owner/shop.git`);
@@ -325,7 +326,8 @@ describe("pull requests at a mock that follows GitHub's description @slow", () =
       const forge = new Forge('github', new ForgeHttp(api, { token: 'secret', env: {}, log() {} }), (text) => log.push(text));
       const location = () => `http://127.0.0.1:${(storage.address() as AddressInfo).port}/log`;
       Object.assign(github, { forbidden, handlers: { ...handlers, 'actions/download-job-logs-for-workflow-run': location } });
-      const [first, second] = [await forge.failuresOf('abc'), await forge.failuresOf('abc')];
+      const first = await forge.failuresOf('abc');
+      const second = await forge.failuresOf('abc');
       expect([second, github.flaws, tokens.filter(Boolean)]).to.deep.equal([first, [], []]);
       return { text: first[0]?.text, log };
     }

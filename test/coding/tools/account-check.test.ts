@@ -7,7 +7,8 @@ import { ReplayedTask } from './replayed-task.ts';
 
 for (const name of toolNames)
   describe(`agent run: an unknown error of ${name}`, () => {
-    const [[invalid], [ok]] = [capturesOf(name, 'invalid'), capturesOf(name, 'ok')];
+    const [invalid] = capturesOf(name, 'invalid');
+    const [ok] = capturesOf(name, 'ok');
 
     it('rests the account and keeps the attempt if a minimal prompt fails alike', async () => {
       const task = new ReplayedTask({ name });
@@ -35,7 +36,8 @@ for (const name of toolNames)
     });
 
     it('rests only the agent if the tool always crashes', async () => {
-      const [task, crash] = [new ReplayedTask({ name }), { exit: 1, stdout: '', stderr: 'oops' }];
+      const task = new ReplayedTask({ name });
+      const crash = { exit: 1, stdout: '', stderr: 'oops' };
 
       await task.attempt([crash, crash], { accountCheck: new AccountCheck() });
 

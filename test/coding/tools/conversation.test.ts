@@ -29,7 +29,9 @@ const twoRounds = [{ round: 1 }, { round: 2, request: '/tests fail', earlierWork
 
 for (const name of toolNames)
   describe(`agent run: a conversation with ${name}`, () => {
-    const [ok, id, death] = [captured(name), idOf(name), deathAt(name, firstStep[name])];
+    const ok = captured(name);
+    const id = idOf(name);
+    const death = deathAt(name, firstStep[name]);
     let task: ReplayedTask;
     beforeEach(() => void (task = new ReplayedTask({ name, args: ['-m', 'small'] })));
     const resumed = (): boolean[] => task.runs.map(({ args }) => args.endsWith(resuming[name].replace('ID', id)));
@@ -169,7 +171,8 @@ describe('agent run: the cost of a conversation', () => {
     });
 
   it('gives a further round only the rest of --budget, and a retry by hand all of it', async () => {
-    const [task, ok] = [new ReplayedTask({ name: 'claude', budget: { usd: 0.02 } }), captured('claude')];
+    const task = new ReplayedTask({ name: 'claude', budget: { usd: 0.02 } });
+    const ok = captured('claude');
 
     const { is, text } = await task.attempt([ok, ok], { turns: [...twoRounds, { round: 3 }] });
     await task.attempt([ok]);
@@ -210,7 +213,8 @@ describe("agent run: the usage in a session's file", () => {
           join(home, path),
           printing(...years.map((year) => ({ ...record, id: `${year}`, timestamp: `${year}-01-01T00:00:00Z` }))).stdout,
         );
-      const [task, death] = [new ReplayedTask({ name }), deathAt(name, firstStep[name])];
+      const task = new ReplayedTask({ name });
+      const death = deathAt(name, firstStep[name]);
       const die = () => task.attempt([{ ...death, stdout: death.stdout.replace(idOf(name), id) }], { folder: home, env: { HOME: home } });
 
       append(2000, 3000, 3000);

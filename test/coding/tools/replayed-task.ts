@@ -49,7 +49,10 @@ export class ReplayedTask {
   /** One attempt, which must start a run for each output. */
   async attempt(outputs: readonly Played[], options: AttemptOptions = {}): Promise<Outcome> {
     const { turns = [{ round: 1 }], folder = '/shop', reserves = {}, usersSessions = new Map(), env = { HOME: '/dev/null' } } = options;
-    const [left, notes, earlier, death] = [[...outputs], new Array<string>(), this.spent, new AbortController()];
+    const left = [...outputs];
+    const notes = new Array<string>();
+    const earlier = this.spent;
+    const death = new AbortController();
     let usage: Usage = {};
     const given: Partial<WorkerTask> = {
       id: 't',
@@ -61,7 +64,10 @@ export class ReplayedTask {
     };
     const { task, carryOver } = usageMeterOf(given as WorkerTask);
     const save = (value: unknown): Promise<void> => {
-      if (!death.signal.aborted) [this.saved, this.spent] = [JSON.stringify(value), addUsage(earlier, usage)];
+      if (!death.signal.aborted) {
+        this.saved = JSON.stringify(value);
+        this.spent = addUsage(earlier, usage);
+      }
       return Promise.resolve();
     };
     const partial: Partial<TaskContext> = { output: () => {}, signal: death.signal, saved: JSON.parse(this.saved), save };
@@ -94,12 +100,15 @@ export class ReplayedTask {
       accountCheck: options.accountCheck ?? { judge: (failure) => Promise.resolve(failure), onAnswer: () => {} },
       timers: { after },
     });
-    let [is, text]: [Outcome['is'], unknown] = ['answered', ''];
+    let is: Outcome['is'] = 'answered';
+    let text: unknown = '';
     try {
       for (const turn of turns) text = await conversation.take({ ...turn, workspace: { folder } });
     } catch (error) {
       if (error instanceof AssertionError) throw error;
-      [is, text, this.error] = [kindOf(error), error, error];
+      is = kindOf(error);
+      text = error;
+      this.error = error;
     }
     expect(left, 'outputs without a run').to.be.empty;
     if (!death.signal.aborted) this.spent = addUsage(earlier, usage);

@@ -35,7 +35,8 @@ describe('bench chaos: the checks at the end', () => {
     answers['/v1/kv?prefix=load%2F&limit=1000'] = { items: [key(0, 0), key(0, 1, 'other')], cursor: 'next' };
     answers['/v1/kv?prefix=load%2F&limit=1000&cursor=next'] = { items: [key(1, 0), key(1, 2)] };
 
-    const [whole, lost] = [await checks.lostWrites([1, 1]), await checks.lostWrites([3, 2])];
+    const whole = await checks.lostWrites([1, 1]);
+    const lost = await checks.lostWrites([3, 2]);
 
     expect(whole).to.equal(0);
     expect(lost, '0/1 is another, 0/2 and 1/1 are missing').to.equal(3);

@@ -49,7 +49,8 @@ describe('daemon: a command that fills a directory', () => {
     const handle = await open(folder);
     await handle.close();
     const handles: Pick<FileHandle, 'sync'> = Object.getPrototypeOf(handle);
-    const [original, synced] = [handles.sync, new Set<number>()];
+    const original = handles.sync;
+    const synced = new Set<number>();
     handles.sync = async function (this: FileHandle) {
       synced.add((await this.stat()).ino);
     };

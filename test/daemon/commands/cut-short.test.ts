@@ -24,7 +24,8 @@ const statusAt = (http: string): object => ({
 
 /** Runs a command against one node. `answer` is given each request like `GET /v1/status`, and how often it came before. */
 async function against(answer: (asked: string, before: number, url: string, target: string) => Answer, ...args: string[]) {
-  const [stop, requests] = [new AbortController(), new Array<string>()];
+  const stop = new AbortController();
+  const requests = new Array<string>();
   const server = createServer(({ method = '', url = '', headers }, response) => {
     const asked = `${method} ${url.split('?')[0]}`;
     const given = answer(asked, requests.filter((each) => each === asked).length, `http://${headers.host}`, url);
@@ -227,7 +228,8 @@ describe('Ctrl-C while a node has the request @slow', () => {
     asked.startsWith(last) ? 'interrupt' : ([200, statusAt(url)] as const);
 
   it('says that a write may have taken effect, and not so of a read', async () => {
-    const [write, read] = [await against(upTo('DELETE'), 'dlq', 'purge'), await against(upTo('GET'), 'dlq', 'list')];
+    const write = await against(upTo('DELETE'), 'dlq', 'purge');
+    const read = await against(upTo('GET'), 'dlq', 'list');
 
     expect([write.code, read.code]).to.deep.equal([130, 130]);
     expect(write.err).to.contain('may have taken effect');

@@ -153,7 +153,8 @@ describe('input of commands', () => {
   it('takes numbers as ids, keeps those of a payload, and knows tied tasks again', async () => {
     const file = saved('- { id: 17, type: t, priority: 2.0 }\n- { id: 18, type: t, after: 17, payload: [1e-5, 0.5, NO] }');
 
-    const [first, again] = [await quorate('flow submit', file), await quorate('flow submit', file)];
+    const first = await quorate('flow submit', file);
+    const again = await quorate('flow submit', file);
 
     expect([first.out.split(':')[0], again.out.split(':')[0]]).to.deep.equal(['submitted 2 tasks', 'submitted 0 tasks, 2 existed']);
     expect(await json('task get 18')).to.deep.include({ after: ['17'], payload: [1e-5, 0.5, 'NO'] });
@@ -175,7 +176,8 @@ describe('input of commands', () => {
   });
 
   it('decodes stdin, tokens, settings and a genesis', async () => {
-    const [genesis, node] = [join(folder, 'c/genesis.json'), join(folder, 'c/node-1')];
+    const genesis = join(folder, 'c/genesis.json');
+    const node = join(folder, 'c/node-1');
     await quorate('cluster init --nodes 1 --dir', join(folder, 'c'));
     writeFileSync(join(node, 'node.toml'), utf16('name = "n1"\nzone = "süd"\nstore-check = 3600\n'));
 

@@ -22,7 +22,8 @@ describe('daemon: probe', () => {
     const answer = async (request: IncomingMessage, response: ServerResponse) => {
       if (request.method === 'GET') return response.end(JSON.stringify(record));
       const { value } = JSON.parse(await text(request)) as { value: string };
-      const [behaviour = 'serve', version] = [behaviours.shift(), record.version + 1];
+      const behaviour = behaviours.shift() ?? 'serve';
+      const version = record.version + 1;
       if (behaviour === 'serve') record = { version, value };
       if (typeof behaviour === 'number') return response.writeHead(behaviour).end('{"code":"no_quorum"}');
       return behaviour === 'hang' ? undefined : response.end(JSON.stringify({ version }));
@@ -50,10 +51,8 @@ describe('daemon: probe', () => {
 
   it('finds the longest outage, and tells Prometheus the failed seconds', async () => {
     const figures = new ProbeFigures(500, 0.999);
-    const [good, bad] = [
-      { endpoint: '', result: 'ok', writeMs: 1, readMs: 1 },
-      { endpoint: '', result: 'timeout', error: '' },
-    ] as const;
+    const good = { endpoint: '', result: 'ok', writeMs: 1, readMs: 1 } as const;
+    const bad = { endpoint: '', result: 'timeout', error: '' } as const;
 
     for (const round of [bad, bad, good, bad]) figures.count(round);
 
@@ -81,7 +80,9 @@ describe('daemon: probe', () => {
   });
 
   it('tells what a node has answered, also if a later endpoint is dead', async () => {
-    const [lone, refusing, dead] = [await store(503), await store(401), await store()];
+    const lone = await store(503);
+    const refusing = await store(401);
+    const dead = await store();
     servers.pop()?.close();
 
     const { rounds } = await probe(`${lone},${dead}`, '--count', '1');

@@ -14,7 +14,8 @@ async function askAtNodeThatNames(id: string): Promise<string> {
 }
 
 describe('daemon: secret ask at a node that may lie', () => {
-  const [home, id] = [process.cwd(), 'a'.repeat(64)];
+  const home = process.cwd();
+  const id = 'a'.repeat(64);
   let directory = '';
   beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), 'quorate-ask-'));

@@ -44,10 +44,8 @@ describe('daemon: start, with something wrong', () => {
     mkdirSync(alone);
     copyFileSync(join(node, 'key'), join(alone, 'key'));
 
-    const [started, checked] = [
-      await run('start', '--data-dir', alone),
-      await run('doctor', '--data-dir', alone, '--endpoints', 'http://127.0.0.1:1'),
-    ];
+    const started = await run('start', '--data-dir', alone);
+    const checked = await run('doctor', '--data-dir', alone, '--endpoints', 'http://127.0.0.1:1');
 
     for (const text of [started.err, checked.out]) {
       expect(text)

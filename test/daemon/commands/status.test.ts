@@ -45,7 +45,8 @@ describe('status --check live|ready', () => {
       'GET /readyz': [503, { code: 'unavailable', detail: 'no leader is known' }],
     });
 
-    const [live, ready] = [await run('status', '--check', 'live', ...node.at), await run('status', '--check', 'ready', ...node.at)];
+    const live = await run('status', '--check', 'live', ...node.at);
+    const ready = await run('status', '--check', 'ready', ...node.at);
     node.stop();
 
     expect(live).to.include({ code: 0 });

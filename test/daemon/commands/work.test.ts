@@ -297,7 +297,8 @@ describe('work: commands', () => {
 
     expect(await ok('group get db')).to.match(/held by db-2[^]*db-1 \(primary\)/);
     expect(await ok('group list')).to.match(/^db +db-2 +\d+ +2$/m);
-    const [stop, lines] = [new AbortController(), new Array<string>()];
+    const stop = new AbortController();
+    const lines = new Array<string>();
     const out = (line: string): void => void (lines.push(line) && stop.abort());
     await runWith({ interrupt: stop.signal, out }, 'group', 'watch', 'db', '--from', String(index), '--endpoints', local.base);
     expect(lines[0]).to.match(/seat +group=db +holder=db-2 .* former=db-1/);
@@ -335,7 +336,8 @@ describe('work: commands', () => {
       const name = `old-${kind}`;
       await ok(`agent register ${name} --capabilities x --swarms ${name} --concurrency 2`);
       for (const id of ['quick', 'slow']) await ok(`task submit t --id ${id}-${kind}`);
-      const [quick, slow] = [await take(name, `quick-${kind}`), await take(name, `slow-${kind}`)];
+      const quick = await take(name, `quick-${kind}`);
+      const slow = await take(name, `slow-${kind}`);
 
       const drained = ok(`${kind} drain ${name} --within 1m`);
       await until('the drain', async () => ((await ok(`explain agent ${name}`)).includes('move to others') ? true : undefined));

@@ -372,7 +372,8 @@ describe('daemon: health of a cluster', () => {
   });
 
   it('reports that no leader can be elected when a majority has lost its stores', () => {
-    const [asked, gone] = [statusOf('node-3', { leader: null }), { leader: null, lost: 'store' } as const];
+    const asked = statusOf('node-3', { leader: null });
+    const gone = { leader: null, lost: 'store' } as const;
     const lost = views({ 'node-1': gone, 'node-2': gone, 'node-3': asked });
 
     const checks = healthChecks(asked, lost);

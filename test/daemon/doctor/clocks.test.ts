@@ -12,7 +12,8 @@ import { soundStatus } from '../../support/api/sound-status.ts';
 describe('daemon: clocks of a cluster', () => {
   it('are compared also at a node that only --ca makes trusted', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorate-clocks-'));
-    const [cert, key] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
+    const cert = join(directory, 'cert.pem');
+    const key = join(directory, 'key.pem');
     const made = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', key, '-out', cert];
     execFileSync('openssl', ['req', '-x509', ...made, '-subj', '/CN=n', '-addext', 'subjectAltName=IP:127.0.0.1'], { stdio: 'ignore' });
     const server = createServer({ cert: readFileSync(cert), key: readFileSync(key) }).listen(0, '127.0.0.1');

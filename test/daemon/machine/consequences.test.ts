@@ -40,7 +40,8 @@ describe('the consequences of a departure', () => {
     ['A B C d? e', 'c', 'node', /^If d knows no node but c, run `quorate up --endpoints https:..a`/, 'any one machine'],
   ] as const)
     it(`${members} without ${name} (${goes})`, () => {
-      const [survey, departure] = [surveyOf(members), { name, goes }];
+      const survey = surveyOf(members);
+      const departure = { name, goes };
 
       expect(warningsOf(survey, departure).join('\n')).to.match(warning);
       expect(toleranceIn(after(survey, departure)).text).to.contain(tolerance);

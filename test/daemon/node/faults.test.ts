@@ -9,7 +9,9 @@ import { nodeId } from '../../../src/core/ids.ts';
 import type { LinkFaults } from '../../../src/transport/libp2p-transport.ts';
 import { LogRecorder } from '../../support/transport.ts';
 
-const [a, b, c] = [nodeId('a'), nodeId('b'), nodeId('c')];
+const a = nodeId('a');
+const b = nodeId('b');
+const c = nodeId('c');
 const forMs = 60_000;
 const whole = { deafTo: [], muteTo: [], delayMs: new Map(), isFull: false };
 

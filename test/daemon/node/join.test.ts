@@ -27,7 +27,8 @@ function memberOf(number: number) {
 }
 
 describe('daemon: joining a cluster', () => {
-  const [founder, other] = [memberOf(1), memberOf(2)];
+  const founder = memberOf(1);
+  const other = memberOf(2);
   const member = founder.info;
   const founding: Genesis = { version: 1, clusterId: 'c', members: [member] };
   const { token } = createJoinToken(founding, [member.nodeId]);
@@ -46,7 +47,9 @@ describe('daemon: joining a cluster', () => {
     folder = mkdtempSync(join(tmpdir(), 'quorate-join-'));
     asked = undefined;
     refusals = [];
-    [genesis, answer, isPromoted] = [founding, founder.answer, false];
+    genesis = founding;
+    answer = founder.answer;
+    isPromoted = false;
     server = createServer((request, response) => {
       let text = '';
       request.on('data', (chunk: Buffer) => (text += chunk.toString()));
@@ -117,7 +120,8 @@ describe('daemon: joining a cluster', () => {
     const ports = { 'http-port': String(await freeRange(1)), 'peer-port': String(await freeRange(1)) };
     const keys = mergedKeys({ env: {}, flags: { name: 'n4', genesis: 'genesis.json', ...ports } });
     const context = bareContext({ out: () => {}, err: () => {} });
-    const [dataDir, lost] = [join(folder, 'n4'), join(folder, 'n3')];
+    const dataDir = join(folder, 'n4');
+    const lost = join(folder, 'n3');
     mkdirSync(join(dataDir, 'store'), { recursive: true });
     mkdirSync(lost);
     writeFileSync(join(lost, 'started'), '1 1\n');
@@ -215,7 +219,8 @@ describe('daemon: joining a cluster', () => {
     });
 
   it('believes a voter that is newer than the token, if an earlier one confirms it', async () => {
-    [answer, isPromoted] = [other.answer, true];
+    answer = other.answer;
+    isPromoted = true;
 
     expect(await outcome()).to.equal(true);
   });

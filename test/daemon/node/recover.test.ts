@@ -316,7 +316,8 @@ describe('daemon: recover @slow', () => {
     const node = await StoppedNode.in(directory, 1);
     await node.write([commandAt(1, submission())]);
     // A date looks like the beginning of a cluster's id.
-    const [files, folder] = [['recovered.snap', 'recovered.20260101'], 'recovered.20260102'];
+    const files = ['recovered.snap', 'recovered.20260101'];
+    const folder = 'recovered.20260102';
     await mkdir(join(node.dataDir, folder));
     for (const name of [...files, join(folder, 'copy.snap')]) await writeFile(join(node.dataDir, name), '');
 
@@ -475,7 +476,8 @@ describe('daemon: recover @slow', () => {
 
   it('replaces a store that is a volume of its own, and keeps the old one on it', async function () {
     const node = await StoppedNode.in(directory, 3);
-    const [store, volume] = [join(node.dataDir, 'store'), join(directory, 'volume')];
+    const store = join(node.dataDir, 'store');
+    const volume = join(directory, 'volume');
     for (const path of [store, volume]) await mkdir(path);
     if (spawnSync('mount', ['--bind', volume, store]).status !== 0) this.skip();
     try {
@@ -523,7 +525,10 @@ describe('daemon: recover @slow', () => {
 
   it('gives the owner a store on another disk, but nothing else that a link in the data directory leads to', async function () {
     if (process.getuid?.() !== 0) this.skip();
-    const [dataDir, other, disk, foreign] = [join(directory, 'a'), join(directory, 'b'), join(directory, 'disk'), join(directory, 'etc')];
+    const dataDir = join(directory, 'a');
+    const other = join(directory, 'b');
+    const disk = join(directory, 'disk');
+    const foreign = join(directory, 'etc');
     for (const path of [dataDir, other, disk, foreign]) await mkdir(path);
     for (const path of [dataDir, other, disk]) await chown(path, 65_534, 65_534);
     for (const path of [disk, foreign]) await writeFile(join(path, 'file'), '');
@@ -554,7 +559,8 @@ describe('daemon: recover @slow', () => {
 
   it('gives the owner nothing that root has kept in a shared directory to which its store leads', async function () {
     if (process.getuid?.() !== 0) this.skip();
-    const [shared, dataDir] = [join(directory, 'shared'), join(directory, 'a')];
+    const shared = join(directory, 'shared');
+    const dataDir = join(directory, 'a');
     for (const path of [dataDir, shared, join(shared, 'private'), join(shared, 'db')]) await mkdir(path, { mode: 0o700 });
     await writeFile(join(shared, 'private', 'key'), 'secret', { mode: 0o600 });
     await chown(dataDir, 65_534, 65_534);
@@ -572,7 +578,8 @@ describe('daemon: recover @slow', () => {
     it(`touches no file of root to which the owner's link ${link} leads`, async function () {
       if (process.getuid?.() !== 0) this.skip();
       const { dataDir, genesis } = await StoppedNode.in(directory, 1);
-      const [foreign, aside] = [join(directory, 'etc'), `recovered.${genesis.clusterId.slice(0, 8)}`];
+      const foreign = join(directory, 'etc');
+      const aside = `recovered.${genesis.clusterId.slice(0, 8)}`;
       for (const path of [foreign, join(dataDir, 'store'), join(dataDir, aside, 'store')]) await mkdir(path, { recursive: true });
       for (const name of ['store/shadow', `${aside}/store/shadow`, `${aside}/started`]) await writeFile(join(dataDir, name), 'own');
       await writeFile(join(foreign, 'shadow'), 'secret');
@@ -590,7 +597,8 @@ describe('daemon: recover @slow', () => {
     });
 
   it('gives the owner the new files although the volume has a read-only directory of its file server', async function () {
-    const [snapshots, file] = [join(directory, '.snapshot'), join(directory, 'store', 'file')];
+    const snapshots = join(directory, '.snapshot');
+    const file = join(directory, 'store', 'file');
     for (const path of [snapshots, join(directory, 'store')]) await mkdir(path);
     if (spawnSync('mount', ['--bind', '-o', 'ro', snapshots, snapshots]).status !== 0) this.skip();
     try {

@@ -110,7 +110,8 @@ describe('daemon: the roster of members', () => {
     const answer = (nonce: string): string => JSON.stringify(signRoster(sign, by, 'c', nonce, roster(9))) + ' '.repeat(5 << 20);
     const server = createServer(({ url = '' }, response) => response.end(answer(url.replace(/.*nonce=/, ''))));
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-    const [url, { signal }] = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`, new AbortController()];
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const { signal } = new AbortController();
     const long = await askRoster(url, 'c', signal);
     const http = portAt(url, signal);
     let looks = 0;

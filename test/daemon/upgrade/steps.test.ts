@@ -33,10 +33,8 @@ describe('upgrade: a learner that is not ready', () => {
       commitIndex: 9,
       appliedIndex: 9,
     };
-    const [partition, audit] = [
-      { state: 'healthy', reachable: [] },
-      { index: 9, differing: [], silent: ['b'] },
-    ];
+    const partition = { state: 'healthy', reachable: [] };
+    const audit = { index: 9, differing: [], silent: ['b'] };
     answers['GET /v1/status'] = [200, { ...own, leader: { nodeId: 'a', http }, members, partition, audit }];
     answers['GET /v1/upgrade'] = answers['POST /v1/upgrade'] = [200, { version: floorVersion, members }];
     answers['POST /v1/upgrade/audit'] = [200, { index: 9 }];

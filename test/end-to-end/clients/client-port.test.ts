@@ -14,8 +14,9 @@ import { ProcessCluster } from '../../support/processes/process-cluster.ts';
 
 const requests = 100_000;
 const connections = 96;
-/** An incomplete request gets no answer, and event streams don't end. */
-const [silenceMs, patienceMs] = [300, 60_000];
+// An incomplete request gets no answer, and event streams don't end.
+const silenceMs = 300;
+const patienceMs = 60_000;
 
 const words = [
   'a',

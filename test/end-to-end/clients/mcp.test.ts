@@ -29,7 +29,8 @@ describe('end to end: MCP', function () {
   const submit = (task: Record<string, unknown>) => post(`${node(1)}/v1/tasks`, { type: 'job', ...task });
 
   async function oldBridge(name: string, ...flags: string[]) {
-    const [client, transport] = [new OldClient({ name, version: '1' }), new OldStdio(bridge(...flags))];
+    const client = new OldClient({ name, version: '1' });
+    const transport = new OldStdio(bridge(...flags));
     clients.push(client);
     await client.connect(transport);
     return { client, use: useOf(client), pid: transport.pid ?? 0 };
@@ -44,7 +45,8 @@ describe('end to end: MCP', function () {
 
   /** A client of 2025 behind a load balancer: after a failure, it sends the same call to the next node. */
   function oldBalanced(): Caller {
-    let [at, client]: [number, OldClient | undefined] = [0, undefined];
+    let at: number = 0;
+    let client: OldClient | undefined = undefined;
     const tryOnce = async (params: Parameters<Caller['callTool']>[0]): Promise<unknown> => {
       if (client === undefined) {
         client = new OldClient({ name: 'old', version: '1' });
@@ -135,7 +137,8 @@ describe('end to end: MCP', function () {
   it('answers the poll of an MCP task at another node, after the one that made it was killed', async () => {
     const { me } = await joinAs(await modernAt(node(3)), 'poller', { capabilities: ['poll'] });
     const id = await taskOf(await tasksAt(node(3)), 'take_work', { me });
-    const [second, third] = [await tasksAt(node(1)), await tasksAt(node(2))];
+    const second = await tasksAt(node(1));
+    const third = await tasksAt(node(2));
 
     process.kill(cluster.pid(3), 'SIGKILL');
     expect(await poll(second, id)).to.equal(undefined);
@@ -147,7 +150,8 @@ describe('end to end: MCP', function () {
   });
 
   it('keeps the lease of a model that never calls again, until its bridge is killed', async () => {
-    const [thinker, rival] = [await oldBridge('Thinker'), await joinAs(await modernAt(node(1)), 'rival', { capabilities: ['think'] })];
+    const thinker = await oldBridge('Thinker');
+    const rival = await joinAs(await modernAt(node(1)), 'rival', { capabilities: ['think'] });
     expect(await thinker.use('join', { capabilities: ['think'] })).to.include({ name: 'thinker-my-shop' });
     // The bridge renews after a third of the lease, so the rest outlasts a stall.
     await submit({ id: 'long', requires: ['think'], leaseMs: 3600, backoff: { baseMs: 0, factor: 1, maxMs: 0 } });
@@ -226,7 +230,9 @@ describe('end to end: MCP', function () {
   });
 
   it('has MCP tasks and subscriptions in the bridge too', async () => {
-    const [tasks, old, uri] = [new TasksClientExtension(), await oldBridge('reader'), 'quorate://notes/news'];
+    const tasks = new TasksClientExtension();
+    const old = await oldBridge('reader');
+    const uri = 'quorate://notes/news';
     const modern = new Client({ name: 'tasks', version: '1' }, { ...modernOnly, extensions: [tasks] });
     clients.push(modern);
     await modern.connect(new StdioClientTransport(bridge()));

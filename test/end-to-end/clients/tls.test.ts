@@ -17,7 +17,8 @@ describe('end to end: TLS at the client port', function () {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-tls-'));
   const dataDir = join(directory, 'cluster', 'node-1');
   const fileOf = (name: string): string => join(directory, `${name}.pem`);
-  const [cert, key] = [fileOf('cert'), fileOf('key')];
+  const cert = fileOf('cert');
+  const key = fileOf('key');
   let child: ChildProcess | undefined;
   let port = 0;
 

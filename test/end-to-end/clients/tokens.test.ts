@@ -91,7 +91,8 @@ describe('end to end: a cluster that asks for tokens', function () {
 
   it("is administered through a learner with an administrator's token, and not with that of the learner's operator", async () => {
     const token = (await inProcess('member', 'token', '--endpoints', url, '--token', admin())).stdout.trim();
-    const [port, own] = [await freePorts(2), join(directory, 'learner')];
+    const port = await freePorts(2);
+    const own = join(directory, 'learner');
     const flags = [
       '--name',
       'learner',
@@ -113,7 +114,8 @@ describe('end to end: a cluster that asks for tokens', function () {
       await until('the learner to serve', async () =>
         (await fetch(`${at}/readyz`).catch(() => undefined))?.ok === true ? true : undefined,
       );
-      const [byAdmin, byOperator] = [await create(admin()), await create(readFileSync(join(own, 'operator.token'), 'utf8').trim())];
+      const byAdmin = await create(admin());
+      const byOperator = await create(readFileSync(join(own, 'operator.token'), 'utf8').trim());
       const listed = await inProcess('token', 'list', '--endpoints', at, '--token', byAdmin.stdout.trim());
 
       expect(listed.code, byAdmin.stderr).to.equal(0);

@@ -77,7 +77,8 @@ describe('end to end: the hash chain of the log', function () {
     await put(leader, '200 coins');
     await put(leader, 'and more');
     const status = await until('the follower to apply it', async () => {
-      const [own, leading] = [await statusOf(odd), await statusOf(leader)];
+      const own = await statusOf(odd);
+      const leading = await statusOf(leader);
       return own !== undefined && own['appliedIndex'] === leading?.['appliedIndex'] ? own : undefined;
     });
     expect((await logChain(odd))?.divergence).to.equal(null);

@@ -12,7 +12,8 @@ describe('end to end: nodes with the role auto @soak', function () {
   this.timeout(120_000);
   let daemons: Daemons;
   let client: QuorateClient;
-  let [port, token] = [0, ''];
+  let port = 0;
+  let token = '';
   const urlOf = (place: number): string => `http://127.0.0.1:${port + 2 * place}`;
   const at = (place: number, ...args: string[]) => servedCommand('--endpoints', urlOf(place), '--token', token, ...args);
   const portsOf = (place: number): string[] => ['--http-port', `${port + 2 * place}`, '--peer-port', `${port + 2 * place + 1}`];

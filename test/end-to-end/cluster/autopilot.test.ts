@@ -16,7 +16,8 @@ describe('end to end: autopilot', function () {
     const up = await ProcessCluster.up(4, ...flags);
     cluster = up;
     const leader = await up.leader();
-    const [base = '', dead] = [up.endpoints[leader - 1], (leader % 4) + 1];
+    const base = up.endpoints[leader - 1] ?? '';
+    const dead = (leader % 4) + 1;
     const status = (reason: string, endpoint = base, isCurrent: (answer: AutopilotStatus) => boolean = () => true) =>
       until(`the reason ${reason}`, async () => {
         const answer = (await json(`${endpoint}/v1/autopilot`)) as AutopilotStatus | undefined;

@@ -120,7 +120,8 @@ describe('end to end: two cells that ask for tokens', function () {
   });
 
   it('hold a lock in the cell of its name, and fence only the keys that share that cell', async () => {
-    const [name, client] = [inCell('deploy', 1), createClient({ endpoints: [urls[0] ?? ''], token: admin })];
+    const name = inCell('deploy', 1);
+    const client = createClient({ endpoints: [urls[0] ?? ''], token: admin });
 
     const seen = await client.lock(name, {}, async ({ fence }) => {
       const fenced = (key: string) => command('kv', 'put', key, 'v', '--if-held', `${name}:${fence}`);
@@ -290,7 +291,8 @@ describe('end to end: two cells that ask for tokens', function () {
   });
 
   it('find a plain agent and its mailbox through any node, and explain that it is in the wrong cell for a task', async () => {
-    const [agent, id] = [inCell('plain', 0), inCell('rare', 0)];
+    const agent = inCell('plain', 0);
+    const id = inCell('rare', 0);
     const { generation } = (await ask(1, `PUT /v1/agents/${agent}`, { capabilities: ['rare'], ttlMs: 300_000 })).body;
 
     const beat = await ask(0, `POST /v1/agents/${agent}/heartbeat`, { generation });
@@ -378,7 +380,8 @@ describe('end to end: two cells that ask for tokens', function () {
     for (const id of ids) await ask(0, 'POST /v1/tasks', { id, type: 'filed', leaseMs: 600_000 });
     const { generation } = (await ask(1, 'PUT /v1/agents/filer', { capabilities: [] })).body;
     const [claimed] = itemsOf((await ask(1, 'POST /v1/agents/filer/claims', { generation, task: ids[1] })).body);
-    const [url, headers] = [`${urls[0]}/v1/tasks/${ids[1]}/files/a.bin`, { authorization: `Bearer ${admin}` }];
+    const url = `${urls[0]}/v1/tasks/${ids[1]}/files/a.bin`;
+    const headers = { authorization: `Bearer ${admin}` };
     const body = Buffer.alloc(2_000_000, Uint8Array.of(0, 255, 128));
 
     await fetch(`${url}?fence=${Number(claimed?.['fence'])}`, { method: 'PUT', headers, body });

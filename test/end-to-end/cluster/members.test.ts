@@ -102,7 +102,8 @@ describe('end to end: members that come, move and go', function () {
       return [...text.matchAll(/"index":(\d+).*"change":"(joined|promoted)".*"name":"(\w+)"/g)].map((found) => found.slice(1).join(' '));
     };
 
-    const [second, third] = [await changesAt('second'), await changesAt('third')];
+    const second = await changesAt('second');
+    const third = await changesAt('third');
 
     expect(second.map((line) => line.replace(/^\d+ /, ''))).to.deep.equal([
       'joined second',

@@ -166,7 +166,8 @@ describe('end to end: nodes that join and leave a guarded cluster whose policies
   it('another is approved and lost together with a voter; the others make the approval void, and can evict that voter', async () => {
     const leader = await cluster.leader();
     const lost = (leader % 4) + 1;
-    const [leading = '', left] = [cluster.endpoints[leader - 1], cluster.endpoints.filter((_, node) => node !== lost - 1)];
+    const leading = cluster.endpoints[leader - 1] ?? '';
+    const left = cluster.endpoints.filter((_, node) => node !== lost - 1);
     const learner = await cluster.join('node-6', leading, '--role', 'learner');
     const nodeId = await until('the learner', async () => (await json(`${learner}/v1/status`))?.['nodeId']);
     const promote = (certificate?: unknown) => post(`${leading}/v1/members`, { nodeId, role: 'voter', certificate });

@@ -27,7 +27,8 @@ class Load {
 
   async #write(writer: number): Promise<void> {
     for (let i = 0; !this.#isOver; i++) {
-      const [key, value] = [`load/${writer}/${i % 500}`, `${i}`];
+      const key = `load/${writer}/${i % 500}`;
+      const value = `${i}`;
       await this.#client.kv.put(key, value);
       this.acknowledged.set(key, value);
       await pause(160);

@@ -17,8 +17,10 @@ describe('end to end: the dashboard in a browser', function () {
   let cluster: ProcessCluster;
   let browser: Browser;
   let tab: Tab;
-  /** Numbers of the first leader, and of the node that serves the tab. */
-  let [leader, own] = [0, 0];
+  /** The number of the first leader. */
+  let leader = 0;
+  /** The number of the node that serves the tab. */
+  let own = 0;
   const urlOf = (node: number): string => cluster.endpoints[node - 1] ?? '';
   const api = (path: string): string => `${urlOf(own)}/v1/${path}`;
   /** Carried out once, also across an election. */

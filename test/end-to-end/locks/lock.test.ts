@@ -64,7 +64,8 @@ describe('end to end: `quorate lock`', () => {
     const piped = lock('plain', [], 'read -r word; echo "$word $QUORATE_LOCK_FENCE $NODE_OPTIONS"; exit 42');
     piped.child.stdin.end('hello\n');
 
-    const [first, killed] = [await piped.ended, await lock('plain', [], 'kill -USR1 $$').ended];
+    const first = await piped.ended;
+    const killed = await lock('plain', [], 'kill -USR1 $$').ended;
 
     expect(first.out).to.match(/^hello \d+ --require tracer\n$/);
     expect([first.code, first.err, killed.code]).to.deep.equal([42, '', 138]);
@@ -258,7 +259,8 @@ describe('end to end: `quorate lock`', () => {
 
   it('leaves the line at SIGTERM or SIGKILL, and never starts its command', async () => {
     await client.lock('line', {}, async () => {
-      const [stopped, killed] = [lock('line', ['--ttl', '1h'], 'touch began'), lock('line', ['--ttl', '1h'], 'touch began')];
+      const stopped = lock('line', ['--ttl', '1h'], 'touch began');
+      const killed = lock('line', ['--ttl', '1h'], 'touch began');
       await waitersOf('line', 2);
 
       stopped.child.kill('SIGTERM');

@@ -51,7 +51,8 @@ describe('end to end: one pasted line for each machine @soak', function () {
   });
 
   it('adds two nodes, which vote once both are there', async () => {
-    const [second, third] = [await laptop.must('quorate invite'), await laptop.must('quorate invite')];
+    const second = await laptop.must('quorate invite');
+    const third = await laptop.must('quorate invite');
 
     expect(await desk.must(second)).to.contain('a learner at https://10.77.0.3:7400');
     await attic.must('quorate join -', `${third}\r\n`);

@@ -32,7 +32,9 @@ class Household {
 
   async begin(lan: Lan): Promise<void> {
     for (const number of [1, 2, 3, 4, 5]) {
-      const [name, address, isFirst] = [`m${number}`, `10.77.0.${number}`, number === 1];
+      const name = `m${number}`;
+      const address = `10.77.0.${number}`;
+      const isFirst = number === 1;
       const host = await lan.add(name, address);
       this.#machines.push({
         name,
@@ -52,7 +54,8 @@ class Household {
 
   async step(): Promise<void> {
     const where = (place: Machine['place']) => this.#machines.filter((each) => each.place === place);
-    const [members, isServing] = [where('member'), this.#spare >= 0];
+    const members = where('member');
+    const isServing = this.#spare >= 0;
     const on = (machines: readonly Machine[], act: (machine: Machine) => Promise<void>) =>
       machines.length === 0 ? [] : [() => act(this.#pick(machines))];
     const joins = on(isServing ? where('outside') : [], (machine) => this.#join(machine));
@@ -197,7 +200,8 @@ class Household {
 }
 
 async function play(seed: number, steps: number): Promise<void> {
-  const [lan, household] = [new Lan(), new Household(seed)];
+  const lan = new Lan();
+  const household = new Household(seed);
   await lan.start();
   try {
     await household.begin(lan);

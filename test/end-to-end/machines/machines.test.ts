@@ -110,7 +110,8 @@ describe('end to end: the commands of a machine @soak', function () {
   });
 
   it('names the cause of each failed join, and leaves nothing half joined', async () => {
-    const [brief, line] = [await laptop.must('quorate invite --ttl 1s'), await laptop.must('quorate invite')];
+    const brief = await laptop.must('quorate invite --ttl 1s');
+    const line = await laptop.must('quorate invite');
     const withClosed = async (host: Host, port: number) => {
       host.ip(`rule add ipproto tcp dport ${port} unreachable`);
       return await other.refused(line).finally(() => host.ip(`rule del ipproto tcp dport ${port} unreachable`));

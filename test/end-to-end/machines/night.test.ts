@@ -12,7 +12,8 @@ import { executable, inProcess } from '../../support/processes/executable.ts';
 import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';
 import { isAlive } from '../../support/processes/is-alive.ts';
 
-const [minuteMs, hourMs] = [60_000, 3_600_000];
+const minuteMs = 60_000;
+const hourMs = 3_600_000;
 
 const pythonWorker = `
 import os, quorate
@@ -38,7 +39,9 @@ describe('end to end: a night @soak', function () {
   }
 
   async function start(nodes: number, jumps: 'sleep' | 'work' = 'sleep') {
-    [folder, workers, aheadMs] = [makeDirectory(), [], 0];
+    folder = makeDirectory();
+    workers = [];
+    aheadMs = 0;
     moveClock(0);
     const { NODE_OPTIONS: before = '' } = process.env;
     process.env['NODE_OPTIONS'] =

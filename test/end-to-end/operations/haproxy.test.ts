@@ -83,7 +83,8 @@ describe('end to end: deploy/haproxy in front of three nodes', () => {
     const env = { PATH: process.env['PATH'], QUORATE_ENDPOINTS: balancer, QUORATE_LEARN_VOTERS: 'false' };
     const client = createClient({ endpoints: [balancer], learnVoters: false });
     const cli = (...args: string[]) => runWith({ env, interrupt: stop.signal }, ...args);
-    const [began, go] = [join(cluster.directory, 'began'), join(cluster.directory, 'go')];
+    const began = join(cluster.directory, 'began');
+    const go = join(cluster.directory, 'go');
     const victim = await chosenNode();
     await until('the transfer', async () => {
       await cli('member', 'transfer-leader', `node-${victim}`);

@@ -40,7 +40,8 @@ export const panelQueries = (): readonly string[] =>
 
 /** The metrics and labels that a query names. @throws Error if it is not PromQL. */
 export function namesIn(query: string): { readonly metrics: readonly string[]; readonly labels: readonly string[] } {
-  const [metrics, labels]: [string[], string[]] = [[], []];
+  const metrics: string[] = [];
+  const labels: string[] = [];
   parser.parse(query).iterate({
     enter({ type, from, to }) {
       if (type.isError) throw new Error(`not PromQL at ${from}: ${query}`);

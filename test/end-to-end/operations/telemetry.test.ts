@@ -32,10 +32,14 @@ const whatOf = ({ name, attributes }: ReceivedSpan): string =>
   `${name} ${attributes['quorate.wait.reason'] ?? attributes['quorate.outcome'] ?? ''}`.trim();
 
 describe('end to end: traces, notifications and metrics of a cluster with tokens', () => {
-  const [collector, hook] = [new WebReceiver(), new WebReceiver()];
+  const collector = new WebReceiver();
+  const hook = new WebReceiver();
   const directory = mkdtempSync(join(tmpdir(), 'quorate-telemetry-'));
   let cluster: ProcessCluster;
-  let [token, collectorUrl, base, generation] = ['', '', '', 0];
+  let token = '';
+  let collectorUrl = '';
+  let base = '';
+  let generation = 0;
   let doomed: Awaited<ReturnType<typeof claim>>;
 
   const ask = (url: string, init: RequestInit = {}, headers = {}): Promise<Response> =>
@@ -69,7 +73,8 @@ describe('end to end: traces, notifications and metrics of a cluster with tokens
     );
   /** Runs a command that serves metrics until they match. */
   async function metricsOfCommand(wanted: RegExp, ...args: string[]): Promise<string> {
-    const [port, stop] = [await freePorts(1), new AbortController()];
+    const port = await freePorts(1);
+    const stop = new AbortController();
     const ended = runWith({ interrupt: stop.signal }, ...args, '--endpoints', base, '--listen', String(port));
     const read = async () => [await metricsOf(`http://127.0.0.1:${port}`).catch(() => '')].find((text) => wanted.test(text));
     const text = await until(`the metrics of ${args[0]}`, read).finally(() => stop.abort());

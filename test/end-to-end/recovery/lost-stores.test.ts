@@ -138,7 +138,8 @@ describe('end to end: four voters that lose data', function () {
     // Node-3 has yet to miss its leader, and to hear both again.
     const found = 'node-1 and node-2 lost their stores and have no vote; a majority of whole nodes is missing';
     const status = await saying(found, 3, 'status', '--check');
-    const [doctor, leader] = [await saying(found, 3, 'doctor'), await saying(found, 3, 'explain', 'leader')];
+    const doctor = await saying(found, 3, 'doctor');
+    const leader = await saying(found, 3, 'explain', 'leader');
     const ready = await json(`${cluster.endpoints[0]}/readyz`);
 
     expect(status.code).to.equal(4);

@@ -15,7 +15,8 @@ const sentence = 'I accept that acknowledged work may be lost';
 function typing(line: string, ...args: string[]): Promise<Outcome> {
   return new Promise((resolve) => {
     const child = spawn(process.execPath, [executable, ...args], { env: { ...process.env, NO_COLOR: '1' } });
-    let [stdout, stderr] = ['', ''];
+    let stdout = '';
+    let stderr = '';
     child.stdout.on('data', (data: Buffer) => (stdout += data.toString()));
     child.stderr.on('data', (data: Buffer) => (stderr += data.toString()));
     child.once('close', (code) => resolve({ code: code ?? -1, stdout, stderr }));

@@ -10,7 +10,8 @@ import { ProcessCluster } from '../../support/processes/process-cluster.ts';
 
 describe('end to end: quorate step', () => {
   let cluster: ProcessCluster;
-  let [base, cwd] = ['', ''];
+  let base = '';
+  let cwd = '';
   let worker: WorkerProcess;
 
   /** The worker runs each payload as a script. Its TMPDIR is too long for a socket. */

@@ -97,7 +97,8 @@ describe('end to end: steps on three daemons', () => {
     const endOf = async (task: TaskSubmission) => await client.tasks.result((await client.tasks.submit(task)).id);
 
     before(async () => {
-      const [entry, outfile] = [fileURLToPath(new URL('./ordinary-worker.js', import.meta.url)), join(cluster.directory, 'worker.mjs')];
+      const entry = fileURLToPath(new URL('./ordinary-worker.js', import.meta.url));
+      const outfile = join(cluster.directory, 'worker.mjs');
       await build({ entryPoints: [entry], outfile, bundle: true, platform: 'node', format: 'esm' });
       worker = spawn(process.execPath, [outfile, ...cluster.endpoints]);
     });
@@ -112,7 +113,8 @@ describe('end to end: steps on three daemons', () => {
     });
 
     it('joins all results, and shows them over HTTP', async () => {
-      const [small, large] = [Array(100).fill(4096), Array(20).fill(250_000)];
+      const small = Array(100).fill(4096);
+      const large = Array(20).fill(250_000);
 
       const [first, second] = await Promise.all([endOf({ type: 'gather', payload: small }), endOf({ type: 'gather', payload: large })]);
 

@@ -111,7 +111,8 @@ describe('end to end: the history', function () {
   it('is restored from the file beside a snapshot, and begins empty without that', async () => {
     expect(await run('snapshot', 'save', pathOf('copy'), '--history')).to.include({ code: 0 });
 
-    const [whole, empty] = [await restore('whole', 'copy'), await restore('empty', 'copy', '--no-history')];
+    const whole = await restore('whole', 'copy');
+    const empty = await restore('empty', 'copy', '--no-history');
 
     expect(await endsAt(whole.url)).to.deep.equal(await endsAt(cluster.endpoints[0]));
     expect(await served(`${whole.url}/v1/tasks/a-7`)).to.include({ result: '<a 7>' });

@@ -81,7 +81,8 @@ describe('end to end: output and files', function () {
   });
 
   it('refuses files beyond its rules, and gives a download, never a page', async () => {
-    const [fence, pinged] = [await hold('page', 'default'), await hold('ping', 'pings')];
+    const fence = await hold('page', 'default');
+    const pinged = await hold('ping', 'pings');
     const put = async (path: string, body: string): Promise<unknown> => {
       const response = await fetch(`${at(2)}/v1/tasks/${path}`, { method: 'PUT', body });
       return [response.status, ((await response.json()) as { code?: string }).code];

@@ -150,7 +150,8 @@ describe('end to end: queues, gates and graphs', function () {
     const graph = file('graph.yaml', [...tree, `- { id: last, type: node, after: [${leaves.join(', ')}] }`].join('\n'));
     const client = createClient({ endpoints: [...cluster.endpoints] });
     const worker = createWorker({ client, agent: { id: 'walker', capabilities: [], concurrency: 50 } });
-    const [done, early] = [new Set<string>(), new Array<string>()];
+    const done = new Set<string>();
+    const early = new Array<string>();
     let isBroken = true;
     worker.onTask('node', ({ id, after }) => {
       if (id === 'n2' && isBroken) return Promise.reject(new FatalTaskError('disk full'));

@@ -57,7 +57,9 @@ describe('end to end: Byzantine votes among four real processes', function () {
     let forge: { request?: (body: string) => string; answer?: (body: string) => string };
 
     beforeEach(() => {
-      [genesis, posts, forge] = [readFileSync(join(cluster.directory, 'genesis.json'), 'utf8'), 0, {}];
+      genesis = readFileSync(join(cluster.directory, 'genesis.json'), 'utf8');
+      posts = 0;
+      forge = {};
       const through: typeof realSurroundings.fetch = async (url, init) => {
         if (init.method === 'POST') posts++;
         const answer = await realSurroundings.fetch(

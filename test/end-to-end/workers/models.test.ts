@@ -58,7 +58,8 @@ describe('end to end: a table and a model', () => {
   }
 
   it("rates a workbook with llama.cpp's server", async () => {
-    const [port, file] = [await freePorts(1), join(cluster.directory, 'tiny.gguf')];
+    const port = await freePorts(1);
+    const file = join(cluster.directory, 'tiny.gguf');
     writeFileSync(file, tinyModel());
     copyFileSync(new URL('../../../../test/fixtures/workbooks/libreoffice.xlsx', import.meta.url), join(cluster.directory, 'firms.xlsx'));
     // The seed and the single slot fix the random answers.
@@ -107,7 +108,9 @@ describe('end to end: a table and a model', () => {
 
   for (const total of [300, 5000])
     it(`ends ${total} rows through limits, errors, bad JSON and a killed leader, at the cost of the bill${total > 300 ? ' @soak' : ''}`, async () => {
-      const [id, leader, seen] = [`rows${total}`, await cluster.leader(), new Set<number>()];
+      const id = `rows${total}`;
+      const leader = await cluster.leader();
+      const seen = new Set<number>();
       const model = new ScriptedModel(({ prompt }: ModelCall) => {
         const row = Number(/\d+/.exec(prompt));
         const isFirst = seen.size < seen.add(row).size;
@@ -125,7 +128,9 @@ describe('end to end: a table and a model', () => {
       } finally {
         model.stop();
       }
-      const [{ usage, counts }, rows, { input, output }] = [await client.batches.get(id), await rowsOf(id), model.billed];
+      const { usage, counts } = await client.batches.get(id);
+      const rows = await rowsOf(id);
+      const { input, output } = model.billed;
       await cluster.dev('restart', leader);
 
       expect(rows.map(({ state, result }) => Object(result).score ?? state)).to.deep.equal(

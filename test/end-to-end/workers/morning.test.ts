@@ -27,7 +27,8 @@ describe('end to end: the morning after a batch of changes @soak', function () {
   let cluster: ProcessCluster;
   let browser: Browser;
   let env: NodeJS.ProcessEnv;
-  let [base, ntfy] = ['', ''];
+  let base = '';
+  let ntfy = '';
   const children: ChildProcess[] = [];
   const at = (name: string): string => join(cluster.directory, name);
   const cli = (...args: string[]) => servedCommand(...args, '--endpoints', base);

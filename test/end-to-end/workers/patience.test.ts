@@ -46,8 +46,10 @@ describe('end to end: patient workers, whose link loses all packets for longer t
   const explain = async (id: string) => (await run('explain', 'task', id, '--endpoints', node.base)).out;
 
   before(async () => {
-    [node, shop] = [await localNode(), new Shop()];
-    [client, cable] = [createClient({ endpoints: [node.base] }), new Cable(node.base)];
+    node = await localNode();
+    shop = new Shop();
+    client = createClient({ endpoints: [node.base] });
+    cable = new Cable(node.base);
     const url = await cable.open();
     const brief = ['--patience', '1s'];
     start(url, 'running', `${begin}; ${awaitFile('mended')}; echo 2`);

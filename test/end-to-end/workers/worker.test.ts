@@ -332,7 +332,8 @@ describe('end to end: clients and workers', function () {
         const answer = await fetch(`${at(2)}/v1/tasks`, posting({ type: 'any', queue: 'narrow' }));
         return answer.status === 503 || answer.status === 504 ? undefined : answer;
       });
-      const [csv, table] = [await read(3, 'queue', 'stats', '-o', 'csv'), await read(2, 'queue', 'stats', 'shell')];
+      const csv = await read(3, 'queue', 'stats', '-o', 'csv');
+      const table = await read(2, 'queue', 'stats', 'shell');
       const stats = await Promise.all([1, 2, 3].map((node) => served(`${at(node)}/v1/queues/shell/stats`)));
 
       expect([refused.status, refused.headers.get('retry-after')]).to.deep.equal([429, '30']);

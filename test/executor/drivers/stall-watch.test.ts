@@ -13,7 +13,8 @@ describe('executor: the watch for a stall', () => {
   let onNext = (): void => {};
 
   async function begin(stallMs?: number) {
-    [folder, notes] = [mkdtempSync(join(tmpdir(), 'quorate-stall-')), []];
+    folder = mkdtempSync(join(tmpdir(), 'quorate-stall-'));
+    notes = [];
     mkdirSync(join(folder, 'src'));
     // The times of files have a coarser clock.
     await pause(20);

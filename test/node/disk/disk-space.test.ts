@@ -68,14 +68,16 @@ describe('node: a disk or a heap that fills up', () => {
     }
     heapBytes = 100;
     for (others = 0; others <= 2; others++) expect(refused('overloaded'), `those of others: ${others}`).to.deep.equal(wanted[others]);
-    [others, damage] = [0, 'a table is damaged'];
+    others = 0;
+    damage = 'a table is damaged';
     expect(refused('unavailable'), 'a damaged store, which must not restart').to.deep.equal(['PutKey', ...(wanted[1] ?? [])]);
   });
 
   /** A heap of 1000 MB. The returned function sets the megabytes of keys and of all that is used, and looks for room. */
   function heapWithKeys(): (keys: number, used: number) => boolean {
     const megabyte = 2 ** 20;
-    const [state, value] = [new ClusterState(), 'v'.repeat(megabyte)];
+    const state = new ClusterState();
+    const value = 'v'.repeat(megabyte);
     const measured = { usedBytes: 0, limitBytes: 1000 * megabyte };
     let nowMs = 0;
     const heap = heapWatch(

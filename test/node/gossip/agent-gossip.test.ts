@@ -9,7 +9,8 @@ import { heartbeatSign, type SignOfLife } from '../../../src/replica/work/livene
 import type { Agent } from '../../../src/registry/agent.ts';
 import { decodeAgentWord, encodeAgentWord } from '../../../src/wire/gossip.ts';
 
-const [n1, n2] = [nodeId('id-1'), nodeId('id-2')];
+const n1 = nodeId('id-1');
+const n2 = nodeId('id-2');
 const names = new Map<NodeId, string>([
   [n1, 'n1'],
   [n2, 'n2'],
@@ -138,7 +139,8 @@ describe('node: gossip about agents', () => {
   });
 
   it('has the agent, the time and node of its last contact, and its report', () => {
-    const [here, there] = [new Teller(n1), new Teller(n2)];
+    const here = new Teller(n1);
+    const there = new Teller(n2);
     here.hears({ report: busy, atMs: 0 });
     there.nowMs = 3000;
 
@@ -170,7 +172,9 @@ describe('node: gossip about agents', () => {
   });
 
   it("uses the latest contact with an agent from any node, even though the agent's own node has priority for its report", () => {
-    const [own, other, reader] = [new Teller(n1), new Teller(n2), new Teller(n1)];
+    const own = new Teller(n1);
+    const other = new Teller(n2);
+    const reader = new Teller(n1);
     own.hears({ report: busy, atMs: 0 });
     other.nowMs = 5000;
     other.hears({ report: { status: 'available' }, atMs: 5000 });
@@ -186,7 +190,8 @@ describe('node: gossip about agents', () => {
   });
 
   it('are adverts too, of which others may pass on old ones: the newest is known by its own numbers', () => {
-    const [here, there] = [new Teller(n1), new Teller(n2)];
+    const here = new Teller(n1);
+    const there = new Teller(n2);
     here.agents.tellAdvert(here.gossip, Uint8Array.of(1));
     there.takes(here, 'node:id-1');
     here.agents.tellAdvert(here.gossip, Uint8Array.of(2));
@@ -198,7 +203,8 @@ describe('node: gossip about agents', () => {
   });
 
   it('is not believed of a registration that the log does not know', () => {
-    const [liar, reader] = [new Teller(n2), new Teller(n1)];
+    const liar = new Teller(n2);
+    const reader = new Teller(n1);
     liar.gossip.write('agent:a', encodeAgentWord({ said: undefined }), { generation: 8, role: 'owner' });
     liar.gossip.write('agent:b', encodeAgentWord({ said: undefined }), { generation: 1, role: 'owner' });
 
@@ -207,7 +213,8 @@ describe('node: gossip about agents', () => {
   });
 
   it('is forgotten also by a node that heard the agent while another one removed its word', () => {
-    const [owner, cutOff] = [new Teller(n1), new Teller(n2)];
+    const owner = new Teller(n1);
+    const cutOff = new Teller(n2);
     owner.gossip.write('agent:gone', undefined, { generation: 1, role: 'owner' });
     for (const [key, entry] of owner.entries) cutOff.entries.set(key, entry);
     cutOff.gossip.write('agent:gone', Uint8Array.of(1), { generation: 1, role: 'observer' });
@@ -227,7 +234,8 @@ describe('node: gossip about agents', () => {
   });
 
   it('is forgotten with the agent: each node removes its own words, and all forget those of nodes that have left', () => {
-    const [reader, gone] = [new Teller(n1), new Teller(n2)];
+    const reader = new Teller(n1);
+    const gone = new Teller(n2);
     const as = { generation: 1, role: 'observer' } as const;
     for (const key of ['agent:own', 'agent:a']) reader.gossip.write(key, Uint8Array.of(1), as);
     for (const key of ['agent:theirs', 'agent:a', 'node:id-2']) gone.gossip.write(key, Uint8Array.of(1), as);

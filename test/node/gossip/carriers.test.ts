@@ -5,7 +5,8 @@ import type { Topic } from '../../../src/transport/topic.ts';
 import { createSealer } from '../../../src/wire/gossip-batch.ts';
 import { Cluster, eventually, type TestNode } from '../../support/transport.ts';
 
-const [forged, genuine] = [0, 1];
+const forged = 0;
+const genuine = 1;
 
 function batchOf({ id }: TestNode, counter: number, signature: number): SealedBatch {
   const sealer = createSealer({ clusterTag: 1, sign: () => new Uint8Array(64).fill(signature), verify: () => true });

@@ -8,7 +8,8 @@ import { framedWire, GossipDriver } from '../../../src/node/gossip/driver.ts';
 import { createSealer } from '../../../src/wire/gossip-batch.ts';
 import { encodeBatchFrame, encodeGossip } from '../../../src/wire/gossip.ts';
 
-const [n1, n2] = [nodeId('n1'), nodeId('n2')];
+const n1 = nodeId('n1');
+const n2 = nodeId('n2');
 const n3 = nodeId('n3');
 const clusterTag = 7;
 

@@ -13,7 +13,8 @@ describe('node: the link to a removed member @slow', () => {
     world.start();
     pass(3000);
     const { connections } = defined(world.machine(world.leader ?? 0).process, 'a leader');
-    const [liar, spare] = [defined(world.replica(world.leader === 0 ? 1 : 0), 'a follower'), world.machine(3).id];
+    const liar = defined(world.replica(world.leader === 0 ? 1 : 0), 'a follower');
+    const spare = world.machine(3).id;
     const linked: boolean[] = [];
     connections.setMembers = (members) => void linked.push(members.some((each) => each.nodeId === spare));
     const change = { transition: 'auto', changes: [{ type: 'remove', node: spare }], context: '' } as const;

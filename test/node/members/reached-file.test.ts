@@ -10,7 +10,8 @@ describe('The file of reached addresses', () => {
   it("keeps a member's first and last address over a restart, however many nodes a liar brings", async () => {
     const directory = mkdtempSync(join(tmpdir(), 'quorate-reached-'));
     const reached = { first: { host: '::1', port: 1 }, last: { host: 'relay', port: 2 } };
-    const [before, after] = [new ReachedFile(directory, new LogRecorder()), new ReachedFile(directory, new LogRecorder())];
+    const before = new ReachedFile(directory, new LogRecorder());
+    const after = new ReachedFile(directory, new LogRecorder());
 
     for (let node = 0; node < 2000; node++) before.set(nodeId(`n${node}`), reached);
     before.delete(nodeId('n1'));

@@ -3,7 +3,9 @@ import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { type NodeId, nodeId } from '../../../src/core/ids.ts';
 import { Adverts } from '../../../src/node/partition/adverts.ts';
 
-const [n1, n2, n3] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];
+const n1 = nodeId('n1');
+const n2 = nodeId('n2');
+const n3 = nodeId('n3');
 
 const own = { heard: [n1], term: 1, leader: undefined, commitIndex: 0, electable: false, healing: false, score: 0 };
 

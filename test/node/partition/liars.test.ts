@@ -9,7 +9,8 @@ import { PartitionNetwork } from './network.ts';
 
 function scene(count: number): { network: PartitionNetwork; leader: NodeId; lie: (frame: PartitionFrame) => void } {
   const network = new PartitionNetwork(count);
-  const [leader, liar] = [defined(network.ids[0], 'a leader'), defined(network.ids[1], 'a liar')];
+  const leader = defined(network.ids[0], 'a leader');
+  const liar = defined(network.ids[1], 'a liar');
   return { network, leader, lie: (frame) => network.of(leader).onFrame(liar, encodePartitionFrame(1, placesOf(network.ids), frame)) };
 }
 
@@ -48,7 +49,8 @@ describe('partition: a lying member @slow', () => {
 
   it('cannot speak for a dead node with frames that it has kept from an earlier split', () => {
     const { network, leader, lie } = scene(3);
-    const [liar, sender] = [network.of(defined(network.ids[1], 'a liar')), defined(network.ids[2], 'a sender')];
+    const liar = network.of(defined(network.ids[1], 'a liar'));
+    const sender = defined(network.ids[2], 'a sender');
     const kept: PartitionFrame[] = [];
     const onFrame = liar.onFrame.bind(liar);
     liar.onFrame = (from, bytes) => {

@@ -195,7 +195,8 @@ export class PartitionNetwork {
   #follow(id: NodeId): void {
     const leader = this.#leader;
     if (leader === undefined || !this.#linked(id, leader)) return;
-    const [own, leaders] = [this.log(id), this.log(leader)];
+    const own = this.log(id);
+    const leaders = this.log(leader);
     if (leader === id) {
       const lengths = this.ids.map((other) => (this.#linked(leader, other) ? this.log(other).terms.length : 0)).toSorted((a, b) => b - a);
       own.committed = Math.max(own.committed, lengths[majority(this.ids.length) - 1] ?? 0);

@@ -304,7 +304,9 @@ function addQueues(log: Writer): void {
 }
 
 function addTeamwork(log: Writer): void {
-  const [primary, backup, group] = [agentId('primary'), agentId('backup'), 'pair'];
+  const primary = agentId('primary');
+  const backup = agentId('backup');
+  const group = 'pair';
   const generation = log.add(join(primary, { role: 'primary', group }), join(backup, { role: 'backup', group }));
   const moved = log.add({ op: 'MoveSeat', group, to: backup, fence: undefined });
   const reservation = { op: 'ReservePaths', agent: primary, generation, ttlMs: 60_000, isShared: false, why: 'a rename' } as const;
@@ -401,7 +403,9 @@ const point = (letter: string): string => letter.repeat(43);
 
 /** Leaves a secret that is being opened, and whose shares are being moved. `apply` checks only the signatures. */
 function addSealedSecret(log: Writer): void {
-  const [name, first, holders] = ['sealed', holderOf(1), [1, 2, 3, 4].map(holderOf)];
+  const name = 'sealed';
+  const first = holderOf(1);
+  const holders = [1, 2, 3, 4].map(holderOf);
   const shares = holders.map(({ node }) => ({ node, generation: 1, sealed: 'share' }));
   const key = { node: first.node, generation: 1, key: point('k') };
   const value = { commits: [point('c'), point('d')], ciphertext: 'x', shares: shares.slice(0, 2) };

@@ -215,7 +215,8 @@ describe('node: shares that follow the members @slow', () => {
   it('the old shares stay until F + 1 honest members have new ones, also if two of seven voters have no key', async () => {
     const all = await Movers.start(7, 3);
     const members = all.owners.slice(0, 5);
-    const [liars, honest] = [members.slice(0, 2), members.slice(2)];
+    const liars = members.slice(0, 2);
+    const honest = members.slice(2);
     const recipients = { holders: all.members(members), threshold: 3 };
     for (const liar of liars) {
       const split = await nextMove(all.secret, recipients, liar, true);

@@ -106,7 +106,8 @@ class Holders {
     const { version, value } = this.secret;
     const payload = JSON.stringify({ version, commit: commitOf(value), to: textOfBytes(reader.publicKey) });
     const decision = { kind: 'secret-unlock', subject, payloadDigest: 'd', epoch: 0, proposer: 1, proposerSeq: 1 };
-    const [from, notAfterMs] = [log.events.length, startTs + 1000];
+    const from = log.events.length;
+    const notAfterMs = startTs + 1000;
     log.index += 1;
     log.state.enact(log.index, log.ts, { ...decision, proposal, payload, notAfterMs }, log.events);
     if (next !== undefined) log.apply(next);
@@ -147,7 +148,8 @@ describe('node: shares of secrets @slow', () => {
 
   it('gives nothing to a reader that a dishonest leader wrote into the state', async () => {
     const value = await all.seal();
-    const [thief, reader] = [await createSealKey(), await createSealKey()];
+    const thief = await createSealKey();
+    const reader = await createSealKey();
     const invented = { proposal: 'p', to: textOfBytes(thief.publicKey), untilTs: startTs + 1000, shares: [] };
     all.log.state.secrets.put({ ...all.secret, openings: [invented] });
 
@@ -210,7 +212,8 @@ describe('node: shares of secrets @slow', () => {
 
   it('gets a new share if it was removed, and returns with another key before the shares have moved', async () => {
     const { secrets } = all.log.state;
-    const [node, key] = [defined(all.epochs[0]?.[0], 'a voter'), textOfBytes((await createSealKey()).publicKey)];
+    const node = defined(all.epochs[0]?.[0], 'a voter');
+    const key = textOfBytes((await createSealKey()).publicKey);
     const holders = secrets.holdersAmong(new Set(all.epochs[0])).map((one) => (one.node === node ? { ...one, key } : one));
     all.log.must({ op: 'SealSecret', name: 's', after: 0, ...(await sealValue('hush', place, holders, 2)) });
 
@@ -293,7 +296,8 @@ describe('node: the seal key', () => {
   it('is made once, in a file that only its owner reads, and anew when that was lost', async () => {
     const path = join(directory, 'seal.key');
 
-    const [first, again] = [await openSealKey(directory, silentLogger), await openSealKey(directory, silentLogger)];
+    const first = await openSealKey(directory, silentLogger);
+    const again = await openSealKey(directory, silentLogger);
     const { mode } = statSync(path);
     writeFileSync(path, '');
     const fresh = await openSealKey(directory, silentLogger);
@@ -312,7 +316,8 @@ describe('node: the seal key', () => {
       const first = await openSealKey(directory, silentLogger);
       const text = readFileSync(path, 'utf8');
       writeFileSync(path, `${text.slice(0, at)}${text[at] === 'B' ? 'C' : 'B'}${text.slice(at + 1)}`);
-      const [share, context] = [Uint8Array.of(1, 2, 3), Uint8Array.of(4)];
+      const share = Uint8Array.of(1, 2, 3);
+      const context = Uint8Array.of(4);
 
       const key = await openSealKey(directory, silentLogger);
       const sealed = (await seal(key.publicKey, share, context)) ?? new Uint8Array(0);

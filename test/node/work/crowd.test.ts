@@ -11,8 +11,10 @@ describe('node: the requests that a crowded node may gather', () => {
     ['it has a free slot', 2, minGatheredMs, false],
   ] as const)
     it(`${isGathered ? 'include' : 'exclude'} the claim and one start of an agent if ${name}`, () => {
-      const [leader, crowd] = [new BareLeader(), new Crowd(systemClock, systemTimers)];
-      const [agent, id] = [leader.register('a', { concurrency }), leader.submit()];
+      const leader = new BareLeader();
+      const crowd = new Crowd(systemClock, systemTimers);
+      const agent = leader.register('a', { concurrency });
+      const id = leader.submit();
       leader.assign();
       leader.ts += ageMs;
       leader.apply({ op: 'Tick' });

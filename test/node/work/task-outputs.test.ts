@@ -35,7 +35,9 @@ function network(deaf: readonly NodeId[] = []) {
     });
     return Object.assign(outputs, { write: own.write.bind(own, taskId('t')) });
   };
-  const [a, b, c] = [nodeAt(nodeId('n1')), nodeAt(nodeId('n2')), nodeAt(nodeId('n3'))];
+  const a = nodeAt(nodeId('n1'));
+  const b = nodeAt(nodeId('n2'));
+  const c = nodeAt(nodeId('n3'));
   return { a, b, c, timers, clock };
 }
 

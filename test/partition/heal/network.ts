@@ -139,7 +139,8 @@ export class HealNetwork {
   }
 
   #catchUp(id: NodeId): void {
-    const [own, leaders] = [this.log(id).terms, this.log(this.leader).terms];
+    const own = this.log(id).terms;
+    const leaders = this.log(this.leader).terms;
     if (!this.#hears(id, this.leader) || this.#noticed.has(key(id, this.leader))) return;
     own.push(...leaders.slice(own.length, own.length + 2 * this.catchUpPerMs));
   }

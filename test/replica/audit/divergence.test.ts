@@ -273,7 +273,8 @@ describe('node: a log that is not the cluster’s (RAFT_DIVERGENCE)', () => {
     const cluster = new Cluster(4);
     cluster.isHeldBack = (from) => from === cluster.id(3);
     cluster.applyAll([first, entry(2)]);
-    const [lie, truth] = [cluster.head(3, 1, 9), signHead(nodeKeys(seedOf(3)), 'c1', cluster.id(3), cluster.node(3).log.head)];
+    const lie = cluster.head(3, 1, 9);
+    const truth = signHead(nodeKeys(seedOf(3)), 'c1', cluster.id(3), cluster.node(3).log.head);
 
     for (let i = 0; i < 300; i++) {
       cluster.node(0).onHeads(cluster.id(3), [truth, lie, truth, lie, ...(i % 100 < 50 ? [truth] : [])]);

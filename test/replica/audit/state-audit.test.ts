@@ -6,7 +6,9 @@ import { StateAudit } from '../../../src/replica/audit/state-audit.ts';
 import { Log } from '../../support/state/log.ts';
 import { contextOf } from '../support.ts';
 
-const [n1, n2, n3] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];
+const n1 = nodeId('n1');
+const n2 = nodeId('n2');
+const n3 = nodeId('n3');
 
 /** A node with its own state. Its jobs run when the test says so. */
 class Member {

@@ -14,7 +14,8 @@ const codeOf = (answer: Answer<unknown> | undefined) => (answer?.ok === true ? '
 /** A cluster with a lying follower, and the certificate of its eviction. */
 function evicting(voters: number) {
   const cluster = new Cluster(voters + 1, voters);
-  const [liar, honest] = [(cluster.leader + 1) % voters, (cluster.leader + 2) % voters];
+  const liar = (cluster.leader + 1) % voters;
+  const honest = (cluster.leader + 2) % voters;
   const others = Array.from({ length: voters }, (_, node) => node).filter((node) => node !== liar);
   const ask = (context: string, ...changes: MemberChange[]): void =>
     cluster.replica(liar).requests.ask({ kind: 'members', change: { transition: 'auto', changes, context } }, 500, () => {});

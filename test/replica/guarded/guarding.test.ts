@@ -95,7 +95,8 @@ describe('node: guarded commands @slow', () => {
   it('does not refuse the repeat of a question while it carries out the first copy', () => {
     const cluster = new Cluster(4, 4);
     const { leader: at, world } = cluster;
-    const [leader, asker] = [cluster.replica(at), cluster.replica((at + 1) % 4)];
+    const leader = cluster.replica(at);
+    const asker = cluster.replica((at + 1) % 4);
     const certificate = cluster.membersOf(cluster.founding).approval(deployment);
     const codes: (string | undefined)[] = [];
     for (const other of [2, 3]) world.network.clog(at, (at + other) % 4);
@@ -139,7 +140,8 @@ describe('node: guarded commands @slow', () => {
   it("holds up no write where a node takes it whose log may not be the cluster's, and only such a leader refuses it", () => {
     const cluster = new Cluster(4, 4);
     const certificate = cluster.membersOf(cluster.founding).approval(deployment);
-    const [odd, down] = [(cluster.leader + 1) % 4, (cluster.leader + 2) % 4];
+    const odd = (cluster.leader + 1) % 4;
+    const down = (cluster.leader + 2) % 4;
     const { world } = cluster;
     expect(cluster.put('mine')).to.deep.include({ ok: true });
     world.machine(odd).rewriteLog();
@@ -337,7 +339,8 @@ describe('node: certified epochs @slow', () => {
     it(`the spare of an exchange can't block the epoch by leaving ${isEarly ? 'before' : 'after'} the approval`, () => {
       const cluster = new Cluster(5, 4);
       const { guard, raft } = cluster.replica(cluster.leader);
-      const [old, spare] = [cluster.id((cluster.leader + 1) % 4), cluster.id(4)];
+      const old = cluster.id((cluster.leader + 1) % 4);
+      const spare = cluster.id(4);
       cluster.change(0, '', { type: 'add-learner', node: spare });
       cluster.wanted.add(defined(guard?.requirementOf(exchangeOf(old, spare)), 'it is guarded').payload);
       cluster.approves = !isEarly;
@@ -458,7 +461,8 @@ describe('node: certified epochs @slow', () => {
     const cluster = new Cluster(4, 4);
     const liar = (cluster.leader + 1) % 4;
     const others = [0, 1, 2, 3].filter((node) => node !== liar);
-    const [context, removal] = [cluster.permit(cluster.founding, others), { type: 'remove', node: cluster.id(liar) } as const];
+    const context = cluster.permit(cluster.founding, others);
+    const removal = { type: 'remove', node: cluster.id(liar) } as const;
     cluster
       .replica(liar)
       .requests.ask({ kind: 'members', change: { transition: 'joint-explicit', changes: [removal], context } }, 500, () => {});
@@ -610,7 +614,8 @@ describe('node: certified epochs @slow', () => {
 
   it('a node judges the epochs of a snapshot before it takes any of it', () => {
     const cluster = new Cluster(5, 4, { snapshotBytes: 500 });
-    const [away, at] = [cluster.leader === 0 ? 1 : 0, cluster.leader];
+    const away = cluster.leader === 0 ? 1 : 0;
+    const at = cluster.leader;
     cluster.change(at, '', { type: 'add-learner', node: cluster.id(4) });
     cluster.change(at, cluster.permit(cluster.founding, [0, 1, 2, 3, 4]), { type: 'add-voter', node: cluster.id(4) });
     cluster.world.machine(away).crash();

@@ -37,7 +37,8 @@ describe('replica: autopilot @slow', () => {
     const reason = () => world.replica(world.leader ?? 0)?.leadership.autopilot.report?.reason;
     world.start();
     until(() => reason() === 'healthy');
-    const [first, lost] = [world.machine(world.leader ?? 0), world.machine(world.leader === 0 ? 1 : 0)];
+    const first = world.machine(world.leader ?? 0);
+    const lost = world.machine(world.leader === 0 ? 1 : 0);
     lost.crash({ isPowerLost: false });
     until(() => first.votes?.counters.decided === 1);
 

@@ -3,7 +3,8 @@ import { failure } from '../../../src/core/errors.ts';
 import { type NodeId, nodeId } from '../../../src/core/ids.ts';
 import { FirstReplies } from '../../../src/replica/leader/first-replies.ts';
 
-const [n1, n2] = [nodeId('n1'), nodeId('n2')];
+const n1 = nodeId('n1');
+const n2 = nodeId('n2');
 
 describe('replica: first replies', () => {
   it('keeps the reply to one node while another asks thousands of questions', () => {

@@ -42,7 +42,8 @@ describe('replica: the leader', () => {
     const disk = new MemoryStore(emptyDisk, (job) => job());
     const { options, ports } = surroundingsOf({ store: disk, defer: (job) => void jobs.push(job) });
     const leader = new Replica(options, ports, disk.state, new ClusterState());
-    const [agent, removed] = [agentId('a1'), nodeId('n2')];
+    const agent = agentId('a1');
+    const removed = nodeId('n2');
     const tick = (times = 1): void => {
       for (let i = 0; i < times; i++) {
         leader.heard(removed);

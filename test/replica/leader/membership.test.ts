@@ -194,7 +194,8 @@ describe('node: changes of the members @slow', () => {
   for (const removed of ['the leader', 'the other follower'])
     it(`refuses to remove ${removed} if the disk of a follower has just begun to hang`, () => {
       const cluster = new ChangingCluster(3, 3);
-      const [leader, hung] = [cluster.leader, cluster.follower];
+      const leader = cluster.leader;
+      const hung = cluster.follower;
       cluster.world.noteFault(Infinity);
       cluster.world.machine(hung).slowDisk(600_000);
 
@@ -433,7 +434,8 @@ describe('node: changes of the members @slow', () => {
 
   it('names the leader when a hung node does not take over, because another node may have been asked', () => {
     const cluster = new ChangingCluster(3, 3);
-    const [leader, hung] = [cluster.leader, cluster.follower];
+    const leader = cluster.leader;
+    const hung = cluster.follower;
     cluster.world.machine(hung).pause();
 
     const answer = cluster.transfer(3 - leader - hung, nodeId(`n${hung + 1}`));
@@ -475,7 +477,8 @@ describe('node: changes of the members @slow', () => {
     const cluster = new ChangingCluster(6, 4);
     const leader = cluster.leader;
     const [first, later, third] = [0, 1, 2, 3].filter((i) => i !== leader).map((i) => nodeId(`n${i + 1}`)) as [NodeId, NodeId, NodeId];
-    const [n5, n6] = [nodeId('n5'), nodeId('n6')];
+    const n5 = nodeId('n5');
+    const n6 = nodeId('n6');
     cluster.change(leader, change({ type: 'add-learner', node: n5 }, { type: 'add-learner', node: n6 }));
 
     const answer = cluster.change(
@@ -566,7 +569,8 @@ describe('node: a change of the members that a node asks its leader for twice @s
   it('is not made after it was refused', () => {
     const cluster = new ChangingCluster(3, 3);
     cluster.world.noteFault(Infinity);
-    const [leader, asker] = [cluster.leader, cluster.replica(cluster.follower)];
+    const leader = cluster.leader;
+    const asker = cluster.replica(cluster.follower);
     const lost = cluster.world.machine(3 - leader - cluster.follower);
     lost.crash();
     cluster.passMs(1500);
@@ -590,8 +594,11 @@ describe('node: a transfer that a node asks its leader for twice @slow', () => {
   it('is not made after it has failed', () => {
     const cluster = new ChangingCluster(3, 3);
     cluster.world.noteFault(Infinity);
-    const [first, asking] = [cluster.leader, cluster.follower];
-    const [leader, asker, to] = [cluster.replica(first), cluster.replica(asking), cluster.replica(3 - first - asking)];
+    const first = cluster.leader;
+    const asking = cluster.follower;
+    const leader = cluster.replica(first);
+    const asker = cluster.replica(asking);
+    const to = cluster.replica(3 - first - asking);
     const { network } = cluster.world;
     const send = network.send.bind(network);
     const codes: (string | undefined)[] = [];
@@ -614,8 +621,11 @@ describe('node: a change of the members that a node asks two leaders for @slow',
   it('is not answered with the late refusal of the first while the second makes it', () => {
     const cluster = new ChangingCluster(5, 3);
     cluster.world.noteFault(Infinity);
-    const [first, asking] = [cluster.leader, cluster.follower];
-    const [old, asker, next] = [cluster.replica(first), cluster.replica(asking), cluster.replica(3 - first - asking)];
+    const first = cluster.leader;
+    const asking = cluster.follower;
+    const old = cluster.replica(first);
+    const asker = cluster.replica(asking);
+    const next = cluster.replica(3 - first - asking);
     const codes: string[] = [];
     cluster.world.network.clog(first, asking);
     for (const node of [n4, nodeId('n5')])

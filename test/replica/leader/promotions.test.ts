@@ -6,7 +6,8 @@ import { adding } from '../../support/votes/changes.ts';
 import { VoteNetwork } from '../../support/votes/vote-network.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
 
-const [action, other] = [adding(5), adding(6)];
+const action = adding(5);
+const other = adding(6);
 const minuteMs = 60_000;
 
 /** Members that vote, and the actions that each takes as leader. */

@@ -106,7 +106,8 @@ describe('replica: schedules', () => {
   });
 
   it('leave a date out, with an event, while the last task is unfinished or the queue is full', () => {
-    const [busy, full] = [scheduled({ overlap: 'skip' }), scheduled()];
+    const busy = scheduled({ overlap: 'skip' });
+    const full = scheduled();
     full.log.must(settings('default', { maxWaiting: 1 }));
 
     for (const { log, pass } of [busy, full]) {

@@ -13,7 +13,10 @@ import { decodeFrame } from '../../../src/wire/frames.ts';
 import type { Reply } from '../../../src/wire/questions.ts';
 import { contextOf } from '../support.ts';
 
-const [n1, n2, n3, learner] = [nodeId('n1'), nodeId('n2'), nodeId('n3'), nodeId('n4')];
+const n1 = nodeId('n1');
+const n2 = nodeId('n2');
+const n3 = nodeId('n3');
+const learner = nodeId('n4');
 const hourMs = 3_600_000;
 const old = floorVersion;
 const next = newestVersion;
@@ -187,10 +190,12 @@ describe('replica: upgrades', () => {
     finish();
     leader.apply();
     const early = [answers.length, leader.version];
-    [leader.auditedTo, leader.differing] = [1, [n2]];
+    leader.auditedTo = 1;
+    leader.differing = [n2];
     leader.upgrade.patrol(100);
     finish();
-    [leader.auditedTo, leader.differing] = [2, []];
+    leader.auditedTo = 2;
+    leader.differing = [];
     leader.upgrade.patrol(200);
     leader.apply();
 

@@ -99,7 +99,8 @@ describe('state: rules that may take too long to compile', () => {
   const put = { op: 'PutRoutes', rules, ifVersion: undefined } as const;
 
   it('stay if an earlier release has taken them, and come by no later command or snapshot', () => {
-    const [upgraded, other] = [new Log(), new Log()];
+    const upgraded = new Log();
+    const other = new Log();
     upgraded.state = new ClusterState({}, 4);
     upgraded.must(put);
     upgraded.must({ op: 'SetStateVersion', version: newestVersion });

@@ -243,7 +243,9 @@ describe('replica: elections with proof', () => {
   });
 
   it("believes that a leader wants an election only with the leader's permit, for that node and the next term", () => {
-    const [leader, target, voter] = [member(n1), member(n2), member(n3)];
+    const leader = member(n1);
+    const target = member(n2);
+    const voter = member(n3);
     const proof = electionOf(n1, 5, [n1, n2]);
     for (const { elections, raft } of [target, voter]) {
       elections.hear(n1, proof);

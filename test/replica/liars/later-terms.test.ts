@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { nodeId } from '../../../src/core/ids.ts';
 import { LaterTerms } from '../../../src/replica/liars/later-terms.ts';
 
-const [n1, n2] = [nodeId('n1'), nodeId('n2')];
+const n1 = nodeId('n1');
+const n2 = nodeId('n2');
 
 /** The seconds in which a leader stands again for a node that names later terms all the time. */
 const dueIn = (isVoter: boolean, seconds: number): number[] => {

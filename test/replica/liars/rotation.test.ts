@@ -2,7 +2,10 @@ import { expect } from 'chai';
 import { nodeId } from '../../../src/core/ids.ts';
 import { Rotation } from '../../../src/replica/liars/rotation.ts';
 
-const [n1, n2, n3, n4] = [nodeId('n1'), nodeId('n2'), nodeId('n3'), nodeId('n4')];
+const n1 = nodeId('n1');
+const n2 = nodeId('n2');
+const n3 = nodeId('n3');
+const n4 = nodeId('n4');
 const voters = [n1, n2, n3, n4];
 /** Their round has eight turns, of which two are free. */
 const six = [...voters, nodeId('n5'), nodeId('n6')];
@@ -99,7 +102,8 @@ describe('replica: voters that stand in turn', () => {
       at(began);
       return (round: number) => at(round) !== undefined;
     };
-    const [early, late] = [isInTurn(0), isInTurn(2)];
+    const early = isInTurn(0);
+    const late = isInTurn(2);
 
     expect([2, 3, 4, 5, 6, 7].filter((round) => early(round) && late(round))).to.deep.equal([6, 7]);
   });

@@ -126,7 +126,8 @@ describe('replica: forwarded commands', () => {
     const takenOf = (...fields: readonly unknown[]): number => {
       const context = contextOf({ applier: { state: new ClusterState(), index: 2 } });
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
-      const [pipeline, bytes] = [new Pipeline(context), pack([1, 1, 0, ...fields])];
+      const pipeline = new Pipeline(context);
+      const bytes = pack([1, 1, 0, ...fields]);
       return Array.from({ length: 50 }).filter(() => pipeline.takeForwarded(nodeId('n2'), bytes)).length;
     };
     const rules = `[{"id":[${'[],'.repeat(20_000)}0],"id":"a","when":{},"to":"default"}]`;

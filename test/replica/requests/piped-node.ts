@@ -12,7 +12,8 @@ import { decodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts
 import { contextOf } from '../support.ts';
 
 const self = nodeId('n1');
-export const [other, third] = [nodeId('n2'), nodeId('n3')];
+export const other = nodeId('n2');
+export const third = nodeId('n3');
 const electionTimeoutMs = 1000;
 export const put = (key: string, value = 'v'): Command => ({ op: 'PutKey', key, value, ifVersion: undefined });
 export const bytesOf = (command: SessionCommand | Flaw): Uint8Array[] => (command instanceof Flaw ? [] : [encodeSessionCommand(command)]);

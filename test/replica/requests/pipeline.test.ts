@@ -71,7 +71,8 @@ describe('replica: the way of commands into the log', () => {
 
   it("no member has a client's opening answered with a node's session, by an idempotency key", () => {
     // Both have the same fingerprint.
-    const [ofNode, ofClient] = ['quorate-node/0/n3', '7h74e\u5548k7f7u'];
+    const ofNode = 'quorate-node/0/n3';
+    const ofClient = '7h74e\u5548k7f7u';
     const open = (nonce: string) => ({ ...unnumbered, command: { op: 'OpenSession', nonce } }) as const;
     const node = new Node();
     node.pipeline.takeForwarded(third, opening(ofNode));

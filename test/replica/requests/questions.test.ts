@@ -128,7 +128,8 @@ describe('node: questions to the leader @slow', () => {
     const frames: Uint8Array[] = [];
     const questions = new Questions(contextOf({ send: (_to, frame) => frames.push(frame) }), 1);
     const renewal: Question = { kind: 'ttl', key: 'k'.repeat(1000), renews: true };
-    let [taken, isRefused] = [12_000, false];
+    let taken = 12_000;
+    let isRefused = false;
 
     for (let i = 0; i < 12_000; i++) questions.ask(renewal, () => void taken--, undefined, 'flood');
     questions.ask(renewal, () => void (isRefused = true), undefined, 'shop');
@@ -152,7 +153,8 @@ describe('node: questions to the leader @slow', () => {
     const flood = Array.from({ length: 1000 }, (_, i) => claimOf('flood', `f${i}`));
     const own = claimOf('shop', 'shop');
     const questions = new Questions(contextOf({ applier: log, send: (_to, frame) => frames.push(frame) }), 1);
-    let [taken, refused] = [9000, 0];
+    let taken = 9000;
+    let refused = 0;
 
     for (let i = 0; i < 9; i++) for (const claim of flood) questions.ask(claim, () => void taken--);
     for (let i = 0; i < 100; i++) questions.ask(own, () => void refused++);

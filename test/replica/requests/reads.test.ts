@@ -97,7 +97,8 @@ describe('node: linearizable reads', () => {
     world.start();
     pass(3000);
     const { requests } = world.replica(world.leader ?? 0) ?? expect.fail('the leader runs');
-    let [lost, confirmed] = [0, 0];
+    let lost = 0;
+    let confirmed = 0;
 
     network.send = () => void expect(++lost, 'frames').to.be.below(10_000);
     for (let i = 0; i < 1200; i++) {

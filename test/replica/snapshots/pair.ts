@@ -8,7 +8,8 @@ import { damaged, StorageError } from '../../../src/storage/storage-error.ts';
 import type { RaftStore } from '../../../src/storage/store.ts';
 import { surroundingsOf } from '../support.ts';
 
-export const [voter, learner] = [nodeId('n1'), nodeId('n2')];
+export const voter = nodeId('n1');
+export const learner = nodeId('n2');
 
 /** A disk that may lose the snapshot and the log which it has. */
 class RottingStore extends MemoryStore {

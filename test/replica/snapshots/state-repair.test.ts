@@ -32,7 +32,8 @@ function repairing(snapshotBytes?: number) {
 /** The same, but the leader's state doesn't arrive, and the cluster writes 16 times `snapshotBytes`. */
 function overrun() {
   const { world, odd, passUntil } = repairing(2500);
-  const [first, { network }] = [defined(world.leader, 'a node leads'), world];
+  const first = defined(world.leader, 'a node leads');
+  const { network } = world;
   const send = network.send.bind(network);
   network.send = (from, to, bytes) => {
     const frame = decodeFrame(7, bytes);

@@ -9,7 +9,8 @@ import { dispatchParts } from '../support.ts';
 
 /** A leader whose proposals are applied at once. */
 function leading(log: WorkLog) {
-  let [nowMs, questions] = [0, 0];
+  let nowMs = 0;
+  let questions = 0;
   const apply = (command: Command): number => {
     const from = log.events.length;
     const { index } = log.apply(command);
@@ -90,7 +91,8 @@ describe('replica: soft leases', () => {
 
   it('end for no slot that takes only other types', () => {
     const { log, leader, states } = thinking();
-    const [agent, type] = [agentId('a1'), log.state.tasks.get(taskId('x'))?.type ?? ''];
+    const agent = agentId('a1');
+    const type = log.state.tasks.get(taskId('x'))?.type ?? '';
     const byType = new Map([type, 'other'].map((name) => [name, 1]));
     const claim = { slots: 2, types: [...byType.keys()], byType, waitMs: 60_000, applied: log.index };
 
@@ -189,7 +191,9 @@ describe('replica: soft leases', () => {
   });
 
   it('end for a task that waits for the key or for a place, and for a cancellation', () => {
-    const [keyed, full, cancelled] = [thinking({ key: 'k' }), thinking(), thinking()];
+    const keyed = thinking({ key: 'k' });
+    const full = thinking();
+    const cancelled = thinking();
     keyed.log.submit('next', { key: 'k' });
     full.log.must(settings('default', { maxRunning: 2 }));
     full.log.submit('next');

@@ -406,7 +406,8 @@ describe('replica: tasks that reach no agent', () => {
   it('go back if the answer was lost; those in other answers stay', () => {
     const leader = new Leader(2);
     for (const task of [t1, t2]) leader.apply(submission({ task, leaseMs: 3_600_000 }));
-    const [lost, kept] = [leader.claim({}), leader.claim({})];
+    const lost = leader.claim({});
+    const kept = leader.claim({});
 
     leader.takeBack(tasksOf(lost).map(({ fence }) => fence));
 

@@ -119,7 +119,8 @@ describe('node: what the leader proposes of agents', () => {
     const liveness = new Liveness(nodeId('n1'), 0);
     const dispatch = new Dispatch(dispatchParts({ liveness }));
     dispatch.begin(log.state, 0);
-    const [agents, leases]: [number[], number[]] = [[], []];
+    const agents: number[] = [];
+    const leases: number[] = [];
 
     for (let nowMs = tickMs; leases.length === 0; nowMs += tickMs) {
       liveness.listen(nowMs);
@@ -458,7 +459,9 @@ describe('node: leases at the leader', () => {
     const log = new Log();
     log.must(registration());
     for (const task of [t1, t2, t3]) log.must(submission({ task }));
-    const [begun, known, unknown] = [log.assign(t1), log.assign(t2), log.assign(t3)];
+    const begun = log.assign(t1);
+    const known = log.assign(t2);
+    const unknown = log.assign(t3);
     log.must({ op: 'StartTask', task: t1, fence: begun });
     const dispatch = new Dispatch(dispatchParts({ links: { isReachable: () => false, mayDeliver: () => false } }));
     const proposed: Command[] = [];

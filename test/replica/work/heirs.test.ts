@@ -136,7 +136,8 @@ describe('replica: the heir of a holder that is not lost', () => {
     });
 
   it('is the next best if the best one restarts or drains in the same entry @slow', () => {
-    const [restarted, drained] = [group(), group()];
+    const restarted = group();
+    const drained = group();
 
     restarted.send(member('warm'), drain(a1));
     drained.send(drain(a1), drain('warm'));

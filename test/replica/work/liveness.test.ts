@@ -4,7 +4,8 @@ import { Links } from '../../../src/replica/links.ts';
 import { heartbeatSign, Liveness } from '../../../src/replica/work/liveness.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
 
-const [n1, n2] = [nodeId('n1'), nodeId('n2')];
+const n1 = nodeId('n1');
+const n2 = nodeId('n2');
 const agent: Agent = {
   id: agentId('a'),
   generation: 2,

@@ -11,7 +11,8 @@ describe('node: the end of a claim', () => {
     it(`is reported again after ${code}, until the leader has heard it`, () => {
       const log = new Log();
       log.must(registration());
-      let [nowMs, isLost] = [0, false];
+      let nowMs = 0;
+      let isLost = false;
       const heard: number[] = [];
       const ask = (question: Question, done: (reply: Reply) => void): void => {
         if (isLost) done({ kind: 'failure', failure: failure(code, 'lost') });

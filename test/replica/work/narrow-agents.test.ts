@@ -20,7 +20,8 @@ describe('leader: an agent whose token is for one swarm', () => {
     dispatch.begin(log.state, 0);
     const claim = { agent: a1, generation: log.index, slots: 1, types: undefined, waitMs: 1000, applied: log.index } as const;
     dispatch.answer({ kind: 'claim', ...claim }, nodeId('n2'), 1, log.state, 0, () => {});
-    const [theirs, own] = [submission({ payload: '"private"' }), submission({ swarm: 'red', digest: 'another' })];
+    const theirs = submission({ payload: '"private"' });
+    const own = submission({ swarm: 'red', digest: 'another' });
     const proposed: Command[] = [];
     const propose = (command: Command): number => log.index + 2 + proposed.push(command);
 

@@ -109,7 +109,8 @@ describe("replica: heartbeats of a group's member @slow", () => {
     world.noteFault(Infinity);
     leader.requests.submit(registration({ group: 'g', ttlMs: 2000 }), undefined, 5000, () => {});
     pass(200);
-    const [frozen, generation] = [replicas.indexOf(leader), leader.state.registry.get(a1)?.generation ?? 0];
+    const frozen = replicas.indexOf(leader);
+    const generation = leader.state.registry.get(a1)?.generation ?? 0;
     const holders: unknown[] = [];
     const beat = (): void =>
       leader.requests.ask({ kind: 'beat', agent: a1, generation, report: {} }, 1000, (answer) => {

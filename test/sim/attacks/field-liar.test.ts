@@ -156,10 +156,13 @@ describe('simulator: the liar by fields', () => {
 
   // Rosters travel over HTTP, so no simulated world has them.
   it('changes no member and no address with any field of a roster, nor keeps a node from the true one', () => {
-    const [a, b, c] = [nodeId('a'), nodeId('b'), nodeId('c')];
+    const a = nodeId('a');
+    const b = nodeId('b');
+    const c = nodeId('c');
     const membersOf = (names: string) =>
       names.split('').map((name) => ({ nodeId: nodeId(name), name, http: `http://${name}:1`, peer: `${name}:2`, voter: true }));
-    const [founders, truth] = [membersOf('abcd'), { index: 9, members: membersOf('abcde') }];
+    const founders = membersOf('abcd');
+    const truth = { index: 9, members: membersOf('abcde') };
     const own = { index: 1, configuration: configurationOf(founders.map((member) => member.nodeId)), table: new MemberTable() };
     let told = 0;
 

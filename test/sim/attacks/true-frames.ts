@@ -74,10 +74,8 @@ const proposal = proposalId(hashes, motion);
 const signed = { id: proposal, proposal: motion, signature: votes.sign(proposalMessage(proposal)) };
 const signatureOf = (thing: Signable) => defined(signBatch(hashes, votes.sign, [thing, thing])[0], 'it is signed');
 const outcome = Uint8Array.of(0);
-const [cast, lapsed] = [
-  { proposal, voter: 0, choices: outcome },
-  { proposal, voter: 0, items: outcome },
-];
+const cast = { proposal, voter: 0, choices: outcome };
+const lapsed = { proposal, voter: 0, items: outcome };
 const ballot = { ballot: cast, signature: signatureOf({ type: 'ballot', ballot: cast }) };
 const expiry = { expiry: lapsed, signature: signatureOf({ type: 'expiry', expiry: lapsed }) };
 const attestation = { cluster: 'simulated', epoch: 0, configuration: configurationDigest(hashes, configuration), proposal, outcome };

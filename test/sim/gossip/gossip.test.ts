@@ -32,7 +32,9 @@ describe('sim: gossip @slow', () => {
   });
 
   it('is the same run for the same seed', () => {
-    const [one, other, third] = [runGossip(5), runGossip(5), runGossip(6)];
+    const one = runGossip(5);
+    const other = runGossip(5);
+    const third = runGossip(6);
 
     expect(one).to.deep.equal(other);
     expect(one.traceHash).not.to.equal(third.traceHash);

@@ -7,10 +7,12 @@ import { appliedCommand, node } from './support.ts';
 const logging =
   (copies: number, waitedMs: number, { isLeader = false, lastTerm = 1 } = {}) =>
   (): void => {
-    let [nowUs, term] = [0, 1];
+    let nowUs = 0;
+    let term = 1;
     const invariant = new OneCopy({ ...calmPlan, watch: 'off' }, { nowUs: () => nowUs, hadLiars: () => false });
     const answered = invariant.submitting('put a', isLeader, () => [term]);
-    [nowUs, term] = [1000 * waitedMs, lastTerm];
+    nowUs = 1000 * waitedMs;
+    term = lastTerm;
     answered();
     nowUs += 60_000_000;
     for (let index = 1; index <= copies; index++)

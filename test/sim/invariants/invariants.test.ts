@@ -83,7 +83,9 @@ interface Story {
 
 const log = [entry(1, 1), entry(2, 1), entry(3, 2)];
 const meta = (index: number, term: number): SnapshotMeta => ({ index, term, configuration: three, chain: new Uint8Array(32) });
-const [task, one, two] = [taskId('task'), agentId('one'), agentId('two')];
+const task = taskId('task');
+const one = agentId('one');
+const two = agentId('two');
 
 const taskEvent = (index: number, state: TaskState, fence: number, agent = one, attempt = 1): StateEvent => ({
   queue: 'default',

@@ -6,7 +6,8 @@ import { Log } from '../../support/state/log.ts';
 
 /** A lock that `a` holds, while `b` and `c` wait. `change` falsifies what the next command has done. */
 function world() {
-  const [log, invariant] = [new Log(), new LocksGoInOrder()];
+  const log = new Log();
+  const invariant = new LocksGoInOrder();
   const apply = (command: Command, change = (appliedCommand: AppliedCommand): AppliedCommand => appliedCommand): void => {
     const result = log.apply(command);
     const sent = { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command };

@@ -38,7 +38,8 @@ export function readAfterAnswer(follower: NodeId, beganUs: number): void {
 /** A holder with a time to live of one second is confirmed, and marked down after this time. */
 export function unseatAfter(ms: number, driftPercent = 0): void {
   let nowUs = 0;
-  const [invariant, agent] = [new SeatsHold(() => nowUs), agentId('a')];
+  const invariant = new SeatsHold(() => nowUs);
+  const agent = agentId('a');
   const seat = { kind: 'seat', index: 1, ts: 0, group: 'g' } as const;
   invariant.onCommand(node({}), appliedCommand(1, { op: 'Tick' }, [{ ...seat, holder: agent, fence: 1, former: undefined }]));
   invariant.onDrift(driftPercent);
@@ -51,7 +52,8 @@ export function unseatAfter(ms: number, driftPercent = 0): void {
 /** The process of an agent ends. This long after its time to live it is still up. */
 export function stayUpLate(ms: number, { patience = 1, driftPercent = 0 } = {}): void {
   let nowUs = 0;
-  const [log, agent] = [new Log(), agentId('a')];
+  const log = new Log();
+  const agent = agentId('a');
   log.must(registration({ agent, ttlMs: 3000 }));
   const invariant = new TheDeadGoDown({ nowUs: () => nowUs, isCalmSince: () => true, leaderState: () => log.state });
   invariant.onStopped(agent, log.state.index);
@@ -81,7 +83,8 @@ export function answerAgain(index: number): void {
 
 /** Keys last a second. A command with one is executed, and again after this time. */
 export function executeAgainAfter(ms: number): void {
-  const [invariant, view] = [new KeysAreRemembered(), node({})];
+  const invariant = new KeysAreRemembered();
+  const view = node({});
   const { limits, idempotency } = new ClusterState({ idempotencyMs: 1000 });
   for (const ts of [0, ms]) {
     const done = appliedCommand(1 + ts, { op: 'DeleteKey', key: 'k', ifVersion: undefined }, []);

@@ -11,7 +11,10 @@ import { AgreedLog } from '../../../sim/invariants/agreed-log.ts';
 import { Disk } from '../../../sim/invariants/disk.ts';
 import type { AppliedCommand, Facts, NodeView } from '../../../sim/invariants/invariant.ts';
 
-export const [n1, n2, n3, n4] = [nodeId('n1'), nodeId('n2'), nodeId('n3'), nodeId('n4')] as const;
+export const n1 = nodeId('n1');
+export const n2 = nodeId('n2');
+export const n3 = nodeId('n3');
+export const n4 = nodeId('n4');
 export const three = configurationOf([n1, n2, n3]);
 
 /** The facts of a cluster of three whose log is these entries, all of them agreed on, on the disks of these nodes. */

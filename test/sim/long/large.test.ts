@@ -32,7 +32,8 @@ describe('sim: more nodes than can all tell each other directly @soak', () => {
     world.run(1000);
     expect(world.sent.partition - before, 'probes and answers, but no rows').to.be.below(4 * 70);
 
-    const [victim, killedMs] = [nth(world, 42), world.nowMs];
+    const victim = nth(world, 42);
+    const killedMs = world.nowMs;
     world.kill(victim);
     while (down(world).length < 69 && world.nowMs - killedMs < boundMs(70)) world.run(500);
 

@@ -93,7 +93,8 @@ describe('quorate/testing with drawn faults', () => {
     const { seed, faults } = await failureOf(
       { seed: undefined, seeds: 16, faults: 'random' },
       async ({ client, worker, sleep, settle }) => {
-        let [isMarked, isSent] = [false, false];
+        let isMarked = false;
+        let isSent = false;
         const mail = async (): Promise<void> => {
           if (isMarked) return;
           await sleep(20);

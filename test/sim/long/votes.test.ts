@@ -82,7 +82,9 @@ describe('simulator: Byzantine votes', () => {
 
   for (const depth of ['engine', 'frames'] as const) {
     it(`runs a seed the same way again, and another one otherwise: ${depth}`, () => {
-      const [once, again, other] = [runVote(5, { n: 7 }, depth), runVote(5, { n: 7 }, depth), runVote(6, { n: 7 }, depth)];
+      const once = runVote(5, { n: 7 }, depth);
+      const again = runVote(5, { n: 7 }, depth);
+      const other = runVote(6, { n: 7 }, depth);
 
       expect(again).to.deep.equal(once);
       expect(other.traceHash).not.to.equal(once.traceHash);

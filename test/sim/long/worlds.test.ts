@@ -119,10 +119,8 @@ describe('simulator', () => {
   });
 
   it('leaves leadership to the best connected voter that is left, when links are lost and then the leader is', () => {
-    const [near, far] = [
-      [0, 3, 4],
-      [5, 6],
-    ];
+    const near = [0, 3, 4];
+    const far = [5, 6];
     let direct = 0;
     for (let seed = 1; seed <= 8; seed++) {
       const world = new World({ seed, plan: { ...calmPlan, nodes: 7, founders: 7, snapshotBytes: 1_000_000 } });

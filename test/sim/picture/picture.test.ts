@@ -102,7 +102,9 @@ describe('picture of a run @slow', () => {
   });
 
   it('is the same to the byte for the same seed', () => {
-    const [one, again, other] = [record(4), record(4), record(6)];
+    const one = record(4);
+    const again = record(4);
+    const other = record(6);
 
     expect(drawSvg(one)).to.equal(drawSvg(again));
     expect(drawHtml(one)).to.equal(drawHtml(again));

@@ -239,7 +239,8 @@ function saveOperation(model: Model, random: SeededRandom): Operation {
 function voteOperation(model: Model, random: SeededRandom): Operation {
   const votes = new Map(model.votes);
   const changes = Array.from({ length: 1 + random.below(3) }, (): VoteChange => {
-    const [key, value] = [random.below(20), random.below(4) === 0 ? undefined : random.below(256)];
+    const key = random.below(20);
+    const value = random.below(4) === 0 ? undefined : random.below(256);
     if (value === undefined) votes.delete(key);
     else votes.set(key, value);
     return { key: Uint8Array.of(key), value: value === undefined ? undefined : new Uint8Array(30).fill(value) };

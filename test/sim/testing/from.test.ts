@@ -36,7 +36,8 @@ describe('quorate/testing from an exported task', () => {
   }
 
   it("gives today's handler all that was saved, and kills it at each further step @slow", async () => {
-    let [exported, lastNight]: [string, unknown] = ['', undefined];
+    let exported: string = '';
+    let lastNight: unknown = undefined;
     await simulate({ ...small, seed: 77 }, async ({ client, worker, settle }) => {
       worker()
         .onTask('mail', async ({ payload }) => payload ?? Promise.reject(new FatalTaskError('no address')))
@@ -94,7 +95,8 @@ describe('quorate/testing from an exported task', () => {
   });
 
   it('gives a row the prompt that its batch keeps, also in a list, and refuses a row that lacks it @slow', async () => {
-    let [exported, listed] = ['', ''];
+    let exported = '';
+    let listed = '';
     await simulate(small, async ({ client, worker, settle }) => {
       worker().onTask('rate', () => Promise.reject(new FatalTaskError('a bug')));
       await client.batches.submit('b', { type: 'rate', prompt: 'Rate {{n}}' }, [{ n: 1 }]);

@@ -149,7 +149,8 @@ describe('quorate/testing', () => {
     });
 
     it('lets a script with a seed have faults after the end of the test, if one has struck', async () => {
-      const [early, late] = ['for 0.1s pause n1', 'at 4s for 1s crash n1'];
+      const early = 'for 0.1s pause n1';
+      const late = 'at 4s for 1s crash n1';
 
       expect(await simulate({ ...small, faults: [early, late] }, ({ run }) => run(200))).to.include({ faults: 1 });
       for (const options of [{ faults: [late] }, { faults: [early, late], seed: undefined, seeds: 1 }])
@@ -279,7 +280,9 @@ describe('quorate/testing', () => {
   describe('time and chance', () => {
     it('are simulated in the globals', () =>
       simulate(small, async ({ now, run }) => {
-        const [dateMs, monotonicMs, signal] = [Date.now(), performance.now(), AbortSignal.timeout(700)];
+        const dateMs = Date.now();
+        const monotonicMs = performance.now();
+        const signal = AbortSignal.timeout(700);
         let ticks = 0;
         const interval = setInterval(() => ++ticks === 3 && clearInterval(interval), 100);
 
@@ -321,7 +324,8 @@ describe('quorate/testing', () => {
             .filter((value) => typeof value === 'function'),
         ),
       ];
-      const [before, beganMs] = [look(), Date.now()];
+      const before = look();
+      const beganMs = Date.now();
       let inside = (): void => {};
       const outside = new Promise<void>((resolve) => (inside = resolve)).then(() => Date.now());
 

@@ -90,7 +90,8 @@ describe('tasks: snapshot', () => {
     const first = log.state.freeze();
     log.must({ op: 'PutKey', key: 'b', value: 'changed', ifVersion: undefined });
     const between = copy(log.state.snapshot());
-    const [second, third] = [log.state.freeze(), log.state.freeze()];
+    const second = log.state.freeze();
+    const third = log.state.freeze();
     third.release();
     log.must({ op: 'PutKey', key: 'a', value: 'new', ifVersion: undefined });
     log.must({ op: 'DeleteKey', key: 'b', ifVersion: undefined });

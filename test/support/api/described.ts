@@ -105,9 +105,11 @@ export function checkAnswers(): void {
 
 /** Copies the body as it arrives, because a listener for `data` would take it from its reader. */
 function overhear(response: IncomingMessage): Promise<string | undefined> {
-  const [pieces, push]: [Buffer[], IncomingMessage['push']] = [[], response.push.bind(response)];
+  const pieces: Buffer[] = [];
+  const push: IncomingMessage['push'] = response.push.bind(response);
   return new Promise((resolve) => {
-    const [{ socket }, broken] = [response, () => resolve(undefined)];
+    const { socket } = response;
+    const broken = () => resolve(undefined);
     socket.once('close', broken);
     response.push = (piece: Buffer | null) => {
       if (piece === null) {

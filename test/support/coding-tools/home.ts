@@ -78,7 +78,9 @@ export const outsideText = 'TEXT-OUTSIDE-THE-FOLDER';
 export function homeFor(tool: ToolName, url: string, signIn: SignIn = 'key'): Home {
   if (Object.keys(networkInterfaces()).join() !== 'lo') throw new Error('the tools call home, so run them by `npm run test:agents` only');
   const root = mkdtempSync(join(tmpdir(), 'run-'));
-  const [HOME, TMPDIR, cwd] = [join(root, 'home'), join(root, 'tmp'), join(root, 'my shop')];
+  const HOME = join(root, 'home');
+  const TMPDIR = join(root, 'tmp');
+  const cwd = join(root, 'my shop');
   const { key, env, files = {} } = setups(url, signIn)[tool];
   for (const folder of [HOME, TMPDIR, cwd]) mkdirSync(folder);
   for (const [name, text] of Object.entries({ ...files, '../outside.txt': outsideText })) {

@@ -51,7 +51,8 @@ export interface Model {
 /** A scripted model on loopback. It answers 401 to a request whose `Authorization` it doesn't accept. */
 export async function startModel(script: Script, accepts: (authorization: string | undefined) => boolean = () => true): Promise<Model> {
   const heard: Conversation[] = [];
-  let [read, written] = [0, 0];
+  let read = 0;
+  let written = 0;
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<unknown> {
     const provider = providers.find(({ path }) => request.method === 'POST' && path.test(request.url ?? ''));
     if (provider === undefined) return response.writeHead(404).end('{}');
@@ -79,7 +80,8 @@ export async function startModel(script: Script, accepts: (authorization: string
       const input = calls[tool.name.replace(/^mcp__.*__/, '')];
       return input === undefined ? [] : { tool, input };
     });
-    [read, written] = [read + tokens[0], written + tokens[1]];
+    read = read + tokens[0];
+    written = written + tokens[1];
     response.writeHead(200, { 'content-type': 'text/event-stream' });
     if (step.isCut) return response.write('data: {', () => response.destroy());
     for (const event of provider.events({ tokens, ...reply, call }))

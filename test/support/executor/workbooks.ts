@@ -8,7 +8,8 @@ import type { LayoutFlags } from '../../../src/table/table-layout.ts';
 export const saved = (name: string): Buffer => readFileSync(new URL(`../../../../test/fixtures/workbooks/${name}`, import.meta.url));
 
 export async function tableIn(bytes: Uint8Array, flags: LayoutFlags = {}) {
-  const [notes, rows]: [string[], Record<string, string>[]] = [[], []];
+  const notes: string[] = [];
+  const rows: Record<string, string>[] = [];
   const note = (text: string): void => void notes.push(text);
   const file = {
     name: 'f.xlsx',

@@ -6,7 +6,9 @@ import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 import { bitmapOf, type Motion, type SignedBallot, type SignedExpiry } from '../../../src/byzantine/ballots/ballot.ts';
 import { digest } from '../../../src/byzantine/digest.ts';
 
-export const [x, y, z] = [digest('a'.repeat(64)), digest('b'.repeat(64)), digest('c'.repeat(64))] as const;
+export const x = digest('a'.repeat(64));
+export const y = digest('b'.repeat(64));
+export const z = digest('c'.repeat(64));
 
 /** A first statement except for these fields. It asks only for its own view unless the fields say otherwise. */
 export const statement = (fields: Partial<Statement> = {}): Statement => ({

@@ -5,7 +5,9 @@ import { placesOf } from '../../../src/wire/adverts.ts';
 
 // One frame of each kind of the watch over partitions.
 
-export const [n1, n2, n3] = [nodeId('n1'), nodeId('n2'), nodeId('n3')];
+export const n1 = nodeId('n1');
+export const n2 = nodeId('n2');
+export const n3 = nodeId('n3');
 export const places = placesOf([n3, n1, n2]);
 
 const part = {

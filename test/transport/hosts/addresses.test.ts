@@ -45,7 +45,8 @@ class Relay {
 /** Two linked nodes, of which only the first can dial. */
 async function pair(): Promise<readonly [TestNode, TestNode]> {
   const seats = await newSeats(2);
-  const [first, second] = [defined(seats[0], 'a seat'), defined(seats[1], 'a seat')];
+  const first = defined(seats[0], 'a seat');
+  const second = defined(seats[1], 'a seat');
   const b = await cluster.start(second, [{ ...first.member, port: 1 }]);
   const a = await cluster.start(first, [second.member]);
   await eventually(() => allLinked([a, b]), 'the first link');
@@ -103,7 +104,8 @@ describe('The addresses of members', () => {
     // Other systems have only one loopback address.
     if (process.platform !== 'linux') this.skip();
     const seats = await newSeats(2);
-    const [first, second] = [defined(seats[0], 'a seat'), defined(seats[1], 'a seat')];
+    const first = defined(seats[0], 'a seat');
+    const second = defined(seats[1], 'a seat');
     const a = await cluster.start(first, [{ ...second.member, port: 1 }]);
     const oldHost = new Relay(a, '127.0.0.2');
     const b = await cluster.start(second, [{ ...first.member, port: await oldHost.listen() }]);

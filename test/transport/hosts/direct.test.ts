@@ -195,7 +195,8 @@ describe('transport: what a direct connection takes', () => {
   }
 
   it('connects the peer that got the offer, once', async () => {
-    const [here, there] = [await start(), await start()];
+    const here = await start();
+    const there = await start();
     const taken: TLSSocket[] = [];
     const { secret } = here.direct.offer(there.identity.nodeId, (socket) => taken.push(socket));
 
@@ -209,7 +210,8 @@ describe('transport: what a direct connection takes', () => {
   });
 
   it('refuses a wrong secret, and one that was withdrawn', async () => {
-    const [here, there] = [await start(), await start()];
+    const here = await start();
+    const there = await start();
     const withdrawn = here.direct.offer(there.identity.nodeId, () => {});
     withdrawn.withdraw();
 
@@ -220,7 +222,9 @@ describe('transport: what a direct connection takes', () => {
   });
 
   it('refuses another node with the right secret, and then still takes the right one', async () => {
-    const [here, there, thief] = [await start(), await start(), await start()];
+    const here = await start();
+    const there = await start();
+    const thief = await start();
     const { secret } = here.direct.offer(there.identity.nodeId, () => {});
 
     const [stolen] = await refusals(thief, here, secret);
@@ -230,7 +234,8 @@ describe('transport: what a direct connection takes', () => {
   });
 
   it('tells no secret to a node that is not the peer', async () => {
-    const [here, there] = [await start(), await start()];
+    const here = await start();
+    const there = await start();
     let taken = 0;
     const { secret } = there.direct.offer(here.identity.nodeId, () => taken++);
 

@@ -273,7 +273,9 @@ describe('transport: members that misbehave', () => {
   it('that send too much have to wait, and keep their link and their newest frames', async () => {
     const [a, b] = await cluster.startLinked(2, { maxQueuedFrames: 64 });
     if (a === undefined || b === undefined) throw new Error('two nodes');
-    let [sent, last, isTooMuch] = [0, 0, true];
+    let sent = 0;
+    let last = 0;
+    let isTooMuch = true;
     a.recorder.onFrame = (from, frame) => {
       last = Buffer.from(frame).readUInt32LE();
       if (isTooMuch) a.transport.rest(from);

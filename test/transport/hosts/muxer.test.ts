@@ -22,7 +22,8 @@ describe('transport: yamux', () => {
   }
 
   it('leaves no uncaught error when a connection is aborted in the turn in which a stream was requested', async () => {
-    const [here, there] = [await start(), await start()];
+    const here = await start();
+    const there = await start();
     const connection = await here.dial(there.getMultiaddrs());
     // The answer comes after that to yamux's own ping. From then on yamux may widen a stream's window at once.
     await connection.newStream(protocol);
@@ -37,7 +38,8 @@ describe('transport: yamux', () => {
   });
 
   it('ends a stream on which the peer proposes protocol after protocol', async () => {
-    const [here, there] = [await start(), await start()];
+    const here = await start();
+    const there = await start();
     const connection = await here.dial(there.getMultiaddrs());
     const opensAfter = (count: number): Promise<boolean> =>
       connection.newStream([...Array.from({ length: count }, (_, i) => `/other/${i}`), protocol]).then(
@@ -49,7 +51,8 @@ describe('transport: yamux', () => {
   });
 
   it('rests after a flood of frames, and then goes on', async () => {
-    const [here, there] = [await start(), await start()];
+    const here = await start();
+    const there = await start();
     const connection = await here.dial(there.getMultiaddrs());
     await connection.newStream(protocol);
     const far = Reflect.get(there.getConnections()[0] ?? {}, 'muxer') as { maConn: { readStatus: string } };
@@ -68,7 +71,8 @@ describe('transport: yamux', () => {
   };
   for (const [abuse, hex] of Object.entries(abuses))
     it(`ends the connection of a peer that ${abuse}`, async () => {
-      const [here, there] = [await start(), await start()];
+      const here = await start();
+      const there = await start();
       const connection = await here.dial(there.getMultiaddrs());
       await connection.newStream(protocol);
       const muxer = Reflect.get(connection, 'muxer') as { onData(): void; send(bytes: Uint8Array): void };

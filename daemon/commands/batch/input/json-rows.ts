@@ -41,7 +41,8 @@ class Splitter {
         if (this.#open !== undefined) yield { line: this.#open.line, value: this.#open.value + text.slice(from, at) };
         this.#open = undefined;
       } else if (this.#open === undefined && character.trim() !== '') {
-        [this.#open, from] = [{ line: this.#line, value: '' }, at];
+        this.#open = { line: this.#line, value: '' };
+        from = at;
       }
       if (character === '\r' || (character === '\n' && this.#last !== '\r')) this.#line++;
       this.#last = character;

@@ -37,7 +37,8 @@ export async function withListFile<T>(argument: string, context: Context, job: (
 }
 
 async function* checkedPieces(path: string, name: string, { stdinPieces, interrupt, encoding }: Context): AsyncGenerator<Buffer> {
-  let [size, limit] = [0, maxBytes];
+  let size = 0;
+  let limit = maxBytes;
   try {
     const pieces: AsyncIterable<Buffer> = path === '-' ? stdinPieces() : createReadStream(path, { signal: interrupt });
     for await (const piece of pieces) {

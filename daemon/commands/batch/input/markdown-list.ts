@@ -44,7 +44,8 @@ function* passagesOf(lines: readonly string[]): Generator<Passage> {
   const hasFrontMatter = lines[0] === '---' && /^[\w-]+:/.test(lines[1] ?? '');
   let hasLabels = false;
   for (let at = hasFrontMatter ? lines.indexOf('---', 1) + 1 : 0; at < lines.length; at++) {
-    const [first, text] = [at, lines[at] ?? ''];
+    const first = at;
+    const text = lines[at] ?? '';
     const fence = fenceStart.exec(text)?.[1];
     const kind: Passage['kind'] = fence !== undefined ? 'code' : text.startsWith('<!--') ? 'comment' : kindOfLine(lines, at, hasLabels);
     hasLabels ||= kind === 'label';

@@ -52,7 +52,8 @@ function entriesIn(text: string, path: string): Parameters<typeof RecordedWork.o
   const [first = '', ...lines] = text.trimEnd().split('\n');
   let { index } = fitted(firstLine, jsonIn(first), `${path}: line 1`, help).after;
   return lines.flatMap((line, at) => {
-    const [json, place] = [jsonIn(line), `${path}: line ${at + 2}`];
+    const json = jsonIn(line);
+    const place = `${path}: line ${at + 2}`;
     if (typeof json === 'object' && json !== null && 'signature' in json) return [];
     const entry = fitted(entrySchema, json, place, help);
     if (entry.index - entry.count !== index) throw usageError(`${place}: entry ${entry.index} does not follow entry ${index}`, help);

@@ -101,7 +101,8 @@ function measure(flags: WhatIfFlags, context: Context, printer: Printer): void {
   const seeds = { first: flags.seed ?? 1, count: flags.seeds ?? 100 };
   if (context.stderrIsTerminal)
     printer.note(`simulating ${2 * seeds.count} lost leaders and a calm time; --seeds and --calm set the effort`);
-  const [kill, crash] = [loseLeaders(plan, 'kill', seeds), loseLeaders(plan, 'crash', seeds)];
+  const kill = loseLeaders(plan, 'kill', seeds);
+  const crash = loseLeaders(plan, 'crash', seeds);
   const calm = stayCalm(plan, seeds.first, flags.calm ?? 300_000);
   const settings = settingsOf(plan);
   const { nodes, heartbeatMs, electionTimeoutMs, rttMs, lossPercent, fsyncMs } = settings;
@@ -120,7 +121,8 @@ function compare(plan: Plan, flags: WhatIfFlags, printer: Printer): void {
   const seeds = { first: flags.seed ?? 1, count: flags.seeds ?? 10 };
   const other = surroundingFlags.some((flag) => flags[flag] !== undefined) ? changed(plan, flags) : undefined;
   const run = (one: Plan) => ({ settings: settingsOf(one), ...relive(one, seeds) });
-  const [asWritten, ifChanged] = [run(plan), other && run(other)];
+  const asWritten = run(plan);
+  const ifChanged = other && run(other);
   const ineffective = asWritten.ineffective.map(describeLine);
   if (asWritten.hadNoFault) throw new CliError(exitCodes.unmet, `no fault happened: ${ineffective.join('; ')}`);
   const columns = { 'AS WRITTEN': asWritten, ...(ifChanged && { 'WHAT IF': ifChanged }) };

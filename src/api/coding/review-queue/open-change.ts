@@ -53,7 +53,8 @@ async function stageOf(
   first: FoundChange,
   bounds: ReadBounds,
 ): Promise<OpenChange['stage'] | undefined> {
-  const [verdict, [note]] = [verdictOf(node, found), found.landings];
+  const verdict = verdictOf(node, found);
+  const [note] = found.landings;
   if (verdict === 'voting') return verdict;
   if (verdict !== 'approved' && verdict !== 'unreviewed') return undefined;
   if (note?.state === 'open' || (note?.state !== 'failed' && unfinishedTask(node, note?.id) !== undefined)) return 'landing';

@@ -68,11 +68,16 @@ export class OpenChanges {
   }
 
   async #catchUp(bounds: ReadBounds): Promise<void> {
-    const [{ history }, ts] = [this.#node.state(), this.#node.logTs()];
+    const { history } = this.#node.state();
+    const ts = this.#node.logTs();
     const isGapDue = this.#gaps.length > 0 && ts - this.#begunTs > gapRecheckMs;
     if (history.erasedIndex !== this.#erasedIndex || isGapDue) {
       this.#candidates.clear();
-      [this.#cursor, this.#erasedIndex, this.#begunTs, this.#cutTs, this.#gaps] = [undefined, history.erasedIndex, ts, 0, []];
+      this.#cursor = undefined;
+      this.#erasedIndex = history.erasedIndex;
+      this.#begunTs = ts;
+      this.#cutTs = 0;
+      this.#gaps = [];
     }
     const last = history.to - 1;
     if (last < history.from || last === this.#cursor) return;

@@ -43,7 +43,8 @@ function reviewOf({ id, stage, queue, title, prompt, resolution, ...whole }: Ope
   const { files, added, removed } = resolution ?? whole;
   const size = `${counted(files, 'file')}, +${added} -${removed}`;
   const detail = `${resolution === undefined ? 'its change' : `the resolution of ${resolution.of}`} waits for a review (${size})`;
-  const [next, or] = [`quorate task diff ${taskArgument(id)}`, `quorate task review ${taskArgument(id)} --approve`];
+  const next = `quorate task diff ${taskArgument(id)}`;
+  const or = `quorate task review ${taskArgument(id)} --approve`;
   return [{ gate: 'review', task: id, queue, title, prompt, detail, next, or }];
 }
 

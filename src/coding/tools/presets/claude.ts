@@ -142,7 +142,10 @@ class ClaudeReader {
   #onSystem(event: ClaudeEvent): void {
     const { subtype, error, error_status: status, tool_use_id: call, usage: used } = event;
     const report = this.#report;
-    if (subtype === 'init') [report.phase, report.session] = [{ is: 'working' }, event.session_id];
+    if (subtype === 'init') {
+      report.phase = { is: 'working' };
+      report.session = event.session_id;
+    }
     // Its retries end by themselves after minutes. They are worth that time once the model has begun.
     if (subtype === 'api_retry' && this.#newest.size === 0) {
       const why = status === undefined ? "its provider doesn't answer" : `its provider answers ${status} (${error})`;
@@ -168,7 +171,8 @@ class ClaudeReader {
   }
 
   #count(id: string | undefined, counts: Counts): void {
-    const [report, before] = [this.#report, this.#countsOfMessage.get(id)];
+    const report = this.#report;
+    const before = this.#countsOfMessage.get(id);
     const more = (sumOfCounts(counts) ?? 0) - (sumOfCounts(before) ?? 0);
     if (more <= 0) return;
     this.#countsOfMessage.set(id, counts);
@@ -207,13 +211,15 @@ class ClaudeReader {
     report.unpriced = 0;
     if (added !== undefined) {
       this.#billed.push(...Object.values(added));
-      [report.tokens, report.usd] = [tokensOf(this.#billed) ?? 0, sum(this.#billed.map(({ costUSD }) => costUSD)) ?? 0];
+      report.tokens = tokensOf(this.#billed) ?? 0;
+      report.usd = sum(this.#billed.map(({ costUSD }) => costUSD)) ?? 0;
       report.price ??= priceOf(this.#billed);
       return;
     }
     // Only the totals include what subagents have used.
     const tokens = tokensOf(Object.values(ofSession));
-    [report.tokens, report.totals] = [sumOfCounts(ofRun) ?? report.tokens, { tokens, usd }];
+    report.tokens = sumOfCounts(ofRun) ?? report.tokens;
+    report.totals = { tokens, usd };
     // Then they cover no earlier run.
     if (tokens !== undefined && tokens === report.tokens) report.usd = usd;
   }

@@ -103,7 +103,10 @@ export const codex: Preset = {
     if (type === 'error')
       report.phase = { is: message?.includes('waiting for network') === true ? 'retrying' : 'unfinished', trouble: codexTrouble(message) };
     if (type === 'turn.failed') report.phase = { is: 'failed', trouble: codexTrouble(error?.message) };
-    if (type === 'turn.completed') [report.totals, report.phase] = [{ tokens: sumOfCounts(usage) }, { is: 'answered' }];
+    if (type === 'turn.completed') {
+      report.totals = { tokens: sumOfCounts(usage) };
+      report.phase = { is: 'answered' };
+    }
     if (type !== 'item.completed') return undefined;
     report.calls.push(...callsIn(item ?? {}));
     if (item?.tool === 'spawn_agent') report.notes.add(uncountedSubagents);

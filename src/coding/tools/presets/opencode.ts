@@ -91,12 +91,16 @@ export const opencode: Preset = {
   reader: (report) => (value) => {
     const { type, sessionID, part, error } = eventSchema.parse(value) ?? {};
     report.session ??= sessionID;
-    if (type === 'step_start') [report.phase, report.answer] = [{ is: 'working' }, undefined];
+    if (type === 'step_start') {
+      report.phase = { is: 'working' };
+      report.answer = undefined;
+    }
     if (type === 'text') return (report.answer = part?.text);
     if (type === 'error') report.phase = { is: 'failed', trouble: opencodeTrouble(error) };
     if (type === 'step_finish') {
       const { cache, ...tokens } = part?.tokens ?? {};
-      [report.tokens, report.usd] = [sum([report.tokens, sumOfCounts(tokens), sumOfCounts(cache)]), sum([report.usd, part?.cost])];
+      report.tokens = sum([report.tokens, sumOfCounts(tokens), sumOfCounts(cache)]);
+      report.usd = sum([report.usd, part?.cost]);
       if (report.phase?.is !== 'failed') report.phase = phaseAfter(part?.reason);
     }
     if (part?.tool !== undefined) report.calls.push(callOf(part.tool, part.state?.error, part.state?.input?.tool));

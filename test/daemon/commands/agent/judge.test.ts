@@ -5,7 +5,8 @@ import { SecretValues } from '../../../../src/process/secret-values.ts';
 
 /** How often a judge takes up a vote that two heartbeats ask about, if its node refuses the ballot. */
 async function timesJudged(kind: string, refusal: ApiError): Promise<number> {
-  let [times, ended] = [0, (): void => {}];
+  let times = 0;
+  let ended = (): void => {};
   const request = async (method: string): Promise<object> => {
     if (method === 'POST') throw refusal;
     times++;

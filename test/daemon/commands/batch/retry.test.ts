@@ -17,7 +17,9 @@ describe('the retry of a batch whose rows have steps @slow', () => {
   let release: () => void;
 
   beforeEach(() => {
-    [isMended, isHeld, keys] = [false, false, []];
+    isMended = false;
+    isHeld = false;
+    keys = [];
     released = new Promise((resolve) => (release = resolve));
   });
   before(async () => {

@@ -46,7 +46,8 @@ describe('a spreadsheet as a batch @slow', () => {
   const archive = async () => await client.tasks.result((await client.tasks.submit({ type: 'idle', payload: 0, deadlineMs: 1 })).id);
 
   it('goes in and out as a workbook, and has columns for fields only on request', async () => {
-    const [input, pieces] = [await tableIn(saved('libreoffice.xlsx')), [] as Uint8Array[]];
+    const input = await tableIn(saved('libreoffice.xlsx'));
+    const pieces = [] as Uint8Array[];
     await submit('--id book --sheet Titled', saved('sheets.xlsx'));
 
     await quorate('batch results book --expand --bom -o xlsx', '', { outBytes: (bytes) => pieces.push(bytes) });

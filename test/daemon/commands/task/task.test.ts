@@ -38,7 +38,8 @@ describe('task: commands @slow', () => {
       return runWith({ readStdin: () => Promise.resolve(text) }, 'task', 'submit', '--from', '-', '--id', 'kept', ...at);
     };
 
-    const [first, again] = [await submit('{"type":"kept","queue":"unknown"}'), await submit('')];
+    const first = await submit('{"type":"kept","queue":"unknown"}');
+    const again = await submit('');
 
     expect(first.err).to.include('no task is submitted twice if each keeps its line, so empty a line rather than delete it');
     expect([again.code, tasksOf('kept').length]).to.deep.equal([0, 2]);
@@ -72,7 +73,8 @@ describe('task: commands @slow', () => {
     const { generation } = registeredSchema.parse(await call('PUT', '/v1/agents/a', { capabilities: ['x'] }));
     await call('POST', '/v1/agents/a/claims', { generation, waitMs: 5000, types: ['held'] });
 
-    const [held, free] = [await run('task', 'cancel', 'held', ...at), await run('task', 'cancel', 'free', ...at)];
+    const held = await run('task', 'cancel', 'held', ...at);
+    const free = await run('task', 'cancel', 'free', ...at);
 
     expect(held.out).to.equal('task held is cancelling: its agent was told to stop, but may still complete it\n');
     expect(free.out).to.equal('task free is cancelled\n');
@@ -86,7 +88,8 @@ describe('task: commands @slow', () => {
     await call('POST', '/v1/tasks/once/fail', { fence: tasksOf('once')[0]?.fence, error: 'x', retryable: false });
     await run('dlq', 'purge', ...at);
 
-    const [again, waiting] = [await submit(), await submit('--wait')];
+    const again = await submit();
+    const waiting = await submit('--wait');
 
     expect(again).to.include({ code: 0, out: 'task once was dead, and its record is deleted: choose another --id to run it again\n' });
     expect(waiting.code).to.equal(3);

@@ -8,7 +8,8 @@ import { run } from '../../../support/processes/run.ts';
 
 const electorate = new Electorate(4);
 const proposal = electorate.proposal();
-const [first, second] = [electorate.ballot(2, proposal, [0]), electorate.ballot(2, proposal, [1])];
+const first = electorate.ballot(2, proposal, [0]);
+const second = electorate.ballot(2, proposal, [1]);
 
 describe('daemon: vote evidence --check', () => {
   let folder = '';

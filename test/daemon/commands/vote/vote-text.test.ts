@@ -64,10 +64,8 @@ describe('daemon: the text that people see of a vote', () => {
 
   it('says what the cluster does after an approval, with names', () => {
     const change = { added: ['x'], removed: ['a'], force: true };
-    const [unlock, end] = [
-      { kind: 'secret-unlock', subject: 'secret:db' },
-      { kind: 'force', subject: 'end-task:t1' },
-    ];
+    const unlock = { kind: 'secret-unlock', subject: 'secret:db' };
+    const end = { kind: 'force', subject: 'end-task:t1' };
 
     expect(shown({ kind: 'membership', payload: JSON.stringify(change) })).to.include(
       'means   adds the voter node-9 (x), removes the voter node-1 (a); after that the cluster tolerates no liar',

@@ -71,7 +71,8 @@ describe('daemon: lists of votes', () => {
       ],
     });
 
-    const [votes, decisions] = [await runWith({}, 'vote', 'list', ...node.at), await runWith({}, 'vote', 'decisions', ...node.at)];
+    const votes = await runWith({}, 'vote', 'list', ...node.at);
+    const decisions = await runWith({}, 'vote', 'decisions', ...node.at);
     node.stop();
 
     expect(votes.err).to.contain(`--cursor ${vote.id}`);

@@ -72,7 +72,9 @@ class Job {
   readonly #feature: Feature;
 
   constructor(user: User, feature: Feature, prefix: string) {
-    [this.user, this.#feature, this.id] = [user, feature, `${prefix}-${feature.name}`];
+    this.user = user;
+    this.#feature = feature;
+    this.id = `${prefix}-${feature.name}`;
   }
 
   async submit(flags = '', rows = 1): Promise<void> {
@@ -209,7 +211,8 @@ describe('end to end: pairs of features', function () {
 
   it('1,500 dead rows are all retried with their steps, and their costs include their children', async () => {
     await using client = createClient({ endpoints: [admin.env['QUORATE_ENDPOINTS'] ?? ''], token: admin.env['QUORATE_TOKEN'] ?? '' });
-    let [steps, isMended] = [0, false];
+    let steps = 0;
+    let isMended = false;
     const worker = createWorker({ client, agent: { id: 'library', capabilities: [], concurrency: 200 } });
     worker.onTask('child', async (task) => task.usage({ usd: 2 }));
     worker.onTask('many', async ({ id }, ctx) => {
