@@ -139,7 +139,7 @@ const patienceMs = 60_000;
 
 /**
  * The same under attack: over two rounds in which each of seven voters has its turn to stand
- * (`src/replica/liars/rotation.ts`).
+ * (`src/replica/liars/candidate-rotation.ts`).
  */
 const attackedMs = 180_000;
 

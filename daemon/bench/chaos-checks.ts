@@ -5,7 +5,7 @@ import { inspectSnapshot } from '../../src/index.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
 import { taskSchema } from '../cli/answers/tasks.ts';
 import { interrupted } from '../cli/errors.ts';
-import { everyItem, Http, pause } from '../cli/http.ts';
+import { everyItem, CliHttp, pause } from '../cli/http.ts';
 import { historySchema, type SplitAnswer } from '../cli/answers/partition.ts';
 import type { ChaosLoad } from './chaos-load.ts';
 import { lostWrites } from './writers.ts';
@@ -176,7 +176,7 @@ export class ChaosChecks {
     return performance.now() - startedMs;
   }
 
-  #http(endpoints = this.#endpoints, timeoutMs = requestMs): Http {
-    return new Http({ endpoints, timeoutMs, signal: this.#signal });
+  #http(endpoints = this.#endpoints, timeoutMs = requestMs): CliHttp {
+    return new CliHttp({ endpoints, timeoutMs, signal: this.#signal });
   }
 }

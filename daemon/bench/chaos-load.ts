@@ -1,8 +1,8 @@
 import { messageOf } from '../../src/core/errors.ts';
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../src/index.ts';
 import { keySchema } from '../cli/answers/keys.ts';
-import { ApiError, Http, pause } from '../cli/http.ts';
-import { type PauseFigures, Pauses } from '../cli/pauses.ts';
+import { ApiError, CliHttp, pause } from '../cli/http.ts';
+import { type WriteGapFigures, WriteGaps } from '../cli/write-gaps.ts';
 import { Loops } from './loops.ts';
 import { misbehave } from './misbehaviour.ts';
 import { type Write, Writers } from './writers.ts';
@@ -71,11 +71,11 @@ export class ChaosLoad {
   readonly #clients: QuorateClient[] = [];
   readonly #workers: Worker[] = [];
   /** By endpoint, so that connections are used again. */
-  readonly #https = new Map<string, Http>();
+  readonly #https = new Map<string, CliHttp>();
   readonly #inFlight = new Set<Promise<unknown>>();
   readonly #reads = new Set<Promise<void>>();
   #requests = noRequests();
-  #pauses: Pauses;
+  #pauses: WriteGaps;
   #nextWriteMs = 0;
   #retried = 0;
 
@@ -100,7 +100,7 @@ export class ChaosLoad {
   }
 
   /** Returns the figures since the last call. */
-  takeFigures(): PauseFigures & ReturnType<typeof noRequests> {
+  takeFigures(): WriteGapFigures & ReturnType<typeof noRequests> {
     const figures = { ...this.#requests, ...this.#pauses.at(performance.now()) };
     this.#requests = noRequests();
     this.#pauses = this.#newPauses();
@@ -166,9 +166,9 @@ export class ChaosLoad {
     }
   }
 
-  #newPauses(): Pauses {
+  #newPauses(): WriteGaps {
     const { writesPerSecond, rttMs = 0 } = this.#options;
-    return new Pauses(usualMs + 1000 / writesPerSecond + rttMs, performance.now());
+    return new WriteGaps(usualMs + 1000 / writesPerSecond + rttMs, performance.now());
   }
 
   async #startWorker(i: number): Promise<void> {
@@ -244,10 +244,10 @@ export class ChaosLoad {
   }
 
   /** `stop` doesn't abort requests in flight. They end with an answer or a timeout. */
-  #http(endpoint: string): Http {
+  #http(endpoint: string): CliHttp {
     return this.#https.getOrInsertComputed(
       endpoint,
-      () => new Http({ endpoints: [endpoint], timeoutMs: httpMs, signal: new AbortController().signal }),
+      () => new CliHttp({ endpoints: [endpoint], timeoutMs: httpMs, signal: new AbortController().signal }),
     );
   }
 }

@@ -2,7 +2,7 @@ import { upgradeAnswer } from '../../src/contract/answers/upgrade.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { statusSchema } from '../cli/answers/status.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { ApiError, type Http } from '../cli/http.ts';
+import { ApiError, type CliHttp } from '../cli/http.ts';
 import type { DevCluster } from '../dev/dev-cluster.ts';
 import type { ChaosChecks } from './chaos-checks.ts';
 import type { ScenarioName } from './ha-names.ts';
@@ -14,7 +14,7 @@ export interface Stage {
   readonly nodes: number;
   /** Path of this release's script. */
   readonly executable: string;
-  readonly http: Http;
+  readonly http: CliHttp;
   /** Runs `quorate upgrade` with these arguments, and returns its output. @throws CliError if it fails. */
   readonly upgrade: (...args: readonly string[]) => Promise<string>;
   /** @throws CliError if the command is interrupted. */

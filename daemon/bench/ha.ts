@@ -7,8 +7,8 @@ import { newestStateVersion } from '../../src/index.ts';
 import { textOfByRegion, totalOf } from '../../src/placement/layout.ts';
 import { budgetShare, eventsThatFit } from '../cli/error-budget.ts';
 import { CliError, exitCodes, interrupted, usageError } from '../cli/errors.ts';
-import { Http, pause } from '../cli/http.ts';
-import type { PauseFigures } from '../cli/pauses.ts';
+import { CliHttp, pause } from '../cli/http.ts';
+import type { WriteGapFigures } from '../cli/write-gaps.ts';
 import { type RegionPlan, textOfLayout } from '../cli/regions.ts';
 import type { DevCluster } from '../dev/dev-cluster.ts';
 import { parseGenesis, withChecksum } from '../node/genesis.ts';
@@ -36,7 +36,7 @@ export interface HaOptions {
   readonly objective: number;
 }
 
-interface Cost extends PauseFigures {
+interface Cost extends WriteGapFigures {
   readonly requests: number;
   readonly failures: number;
   readonly library: RequestFigures;
@@ -124,7 +124,7 @@ export function stageOf(
     checks,
     executable,
     nodes: endpoints.length,
-    http: new Http({ endpoints, timeoutMs: 10_000, signal: interrupt }),
+    http: new CliHttp({ endpoints, timeoutMs: 10_000, signal: interrupt }),
     wait,
     upgrade: async (...args) => {
       const flags = ['--endpoints', endpoints.join(','), '--timeout', '30s', '-o', 'table'];
@@ -179,7 +179,7 @@ async function measure(
   return { bench: 'ha', scenario, nodes: stage.nodes, objective, ...costOf(events, objective), events, notes, ...verdict };
 }
 
-function costOf(spans: readonly (PauseFigures & Pick<Cost, 'library' | 'http'>)[], objective: number): Cost {
+function costOf(spans: readonly (WriteGapFigures & Pick<Cost, 'library' | 'http'>)[], objective: number): Cost {
   const sum = (of: (span: (typeof spans)[number]) => number): number => spans.reduce((total, span) => total + of(span), 0);
   const through = (door: 'library' | 'http'): RequestFigures => ({
     requests: sum((span) => span[door].requests),

@@ -9,7 +9,7 @@ import { tokenAnswer } from '../../src/contract/answers/members.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { membersSchema, statusSchema } from '../cli/answers/status.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { Http, pause } from '../cli/http.ts';
+import { CliHttp, pause } from '../cli/http.ts';
 import { freeRange } from '../node/addresses.ts';
 import { Loops } from './loops.ts';
 import { lostWrites, Writers } from './writers.ts';
@@ -167,9 +167,9 @@ class GrowingCluster {
   }
 
   /** Returns clients of the last node. */
-  async last(): Promise<() => Http> {
+  async last(): Promise<() => CliHttp> {
     const [last] = await this.#until('the last member', () => this.#members());
-    const http = new Http({ endpoints: [last?.http ?? ''], timeoutMs: 10_000, signal: this.#options.interrupt });
+    const http = new CliHttp({ endpoints: [last?.http ?? ''], timeoutMs: 10_000, signal: this.#options.interrupt });
     return () => http;
   }
 
@@ -189,7 +189,7 @@ class GrowingCluster {
   /** Sends a request to a member, and skips nodes that were removed. */
   async #request(method: 'GET' | 'POST' | 'DELETE', path: string, body?: unknown): Promise<unknown> {
     for (const endpoint of this.endpoints) {
-      const http = new Http({ endpoints: [endpoint], timeoutMs: 10_000, signal: this.#options.interrupt });
+      const http = new CliHttp({ endpoints: [endpoint], timeoutMs: 10_000, signal: this.#options.interrupt });
       const status = await http.request('GET', '/v1/status').then(
         (answer) => statusSchema.parse(answer),
         () => undefined,

@@ -1,6 +1,6 @@
 import { createClient, type QuorateClient, QuorateError } from '../../src/client/index.ts';
 import { taskSchema } from '../cli/answers/tasks.ts';
-import { type Http, pause } from '../cli/http.ts';
+import { type CliHttp, pause } from '../cli/http.ts';
 import { Loops } from './loops.ts';
 import { lostWrites, Writers } from './writers.ts';
 
@@ -97,7 +97,7 @@ export class PartitionLoad {
   }
 
   /** Checks everything that was acknowledged against the state of one node. */
-  async check(http: Http): Promise<LoadFigures> {
+  async check(http: CliHttp): Promise<LoadFigures> {
     const lostKeys = await lostWrites(() => http, this.#writers.written);
     const twice = new Set([...this.#completed].filter(([, fences]) => fences.size > 1).map(([task]) => task));
     let lostTasks = 0;

@@ -7,7 +7,7 @@ import { statusAnswer } from '../../src/contract/answers/status.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { statusSchema } from '../cli/answers/status.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { Http, pause } from '../cli/http.ts';
+import { CliHttp, pause } from '../cli/http.ts';
 import { DevCluster } from '../dev/dev-cluster.ts';
 import { freeRange } from '../node/addresses.ts';
 import { historySchema, type SplitAnswer } from '../cli/answers/partition.ts';
@@ -179,8 +179,8 @@ class Trials {
     );
   }
 
-  http(endpoints: readonly string[]): Http {
-    return new Http({ endpoints, timeoutMs: 10_000, signal: this.#options.interrupt });
+  http(endpoints: readonly string[]): CliHttp {
+    return new CliHttp({ endpoints, timeoutMs: 10_000, signal: this.#options.interrupt });
   }
 
   async #states(of: readonly TestedNode[]): Promise<readonly string[]> {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createClient, type QuorateClient } from '../../src/client/index.ts';
 import { statusSchema } from '../cli/answers/status.ts';
 import type { Context } from '../cli/context.ts';
-import { Http, pause } from '../cli/http.ts';
+import { CliHttp, pause } from '../cli/http.ts';
 import { freeRange } from '../node/addresses.ts';
 import { initCluster } from '../node/genesis.ts';
 import { exitOf, inParallel } from './loops.ts';
@@ -184,8 +184,8 @@ class SnapshotBench {
     );
   }
 
-  #http(url: string): Http {
-    return new Http({ endpoints: [url], timeoutMs: 30_000, signal: this.#context.interrupt });
+  #http(url: string): CliHttp {
+    return new CliHttp({ endpoints: [url], timeoutMs: 30_000, signal: this.#context.interrupt });
   }
 
   async #status(url: string) {

@@ -1,6 +1,6 @@
 import { pageWith } from '../../src/contract/lenient.ts';
 import { keySchema } from '../cli/answers/keys.ts';
-import { everyItem, type Http } from '../cli/http.ts';
+import { everyItem, type CliHttp } from '../cli/http.ts';
 import type { Loops } from './loops.ts';
 
 const prefix = 'load/';
@@ -83,7 +83,7 @@ export class Writers {
 }
 
 /** Counts acknowledged writes that are missing or have another value. `http` creates the client of each page. */
-export async function lostWrites(http: () => Http, written: readonly number[]): Promise<number> {
+export async function lostWrites(http: () => CliHttp, written: readonly number[]): Promise<number> {
   const found = written.map(() => 0);
   for await (const { key, value } of everyItem(http, '/v1/kv', keyPages, { prefix })) {
     const [, lane = 0, i = 0] = key.split('/').map(Number);

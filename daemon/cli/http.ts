@@ -5,7 +5,7 @@ import { afterAwake } from '../../src/core/awake-timer.ts';
 import type { ServerEvent } from '../../src/client/link/http-body.ts';
 import { HttpError } from '../../src/client/link/http-error.ts';
 import type { HttpQuery, Method, RequestOptions } from '../../src/client/link/http-options.ts';
-import { Http as ClientHttp } from '../../src/client/link/http.ts';
+import { ClusterHttp as ClientHttp } from '../../src/client/link/http.ts';
 import { type HttpsOptions, secureFetch } from '../../src/client/link/secure-fetch.ts';
 import { pause as pauseBy } from '../../src/client/timers.ts';
 import { cellsAnswer } from '../../src/contract/answers/cells.ts';
@@ -77,7 +77,7 @@ const missingSchema = z.object({ missingCells: z.array(pickFields(answerParts.mi
 const cellsSchema = pickFields(cellsAnswer, 'number', 'endpoints').partial({ number: true });
 
 /** The client library's HTTP, with errors for people: each has an exit code and the next step. */
-export class Http {
+export class CliHttp {
   readonly #settings: HttpSettings;
   #http: ClientHttp;
   /** Takes the place of `#http` once the command waits or follows. */
@@ -159,14 +159,14 @@ export class Http {
   }
 
   /** The same to the voters of one cell, for streams: no node forwards those. */
-  async inCell(cell: number, signal = this.#settings.signal): Promise<Http> {
+  async inCell(cell: number, signal = this.#settings.signal): Promise<CliHttp> {
     const { number, endpoints } = cellsSchema.parse(await this.request('GET', '/v1/cells', { query: { cell: undefined } }));
     if (cell >= endpoints.length) throw usageError(`there is no cell ${cell}`, `choose 0 to ${endpoints.length - 1}`);
     const isSecure = this.#settings.endpoints.every((url) => url.startsWith('https:'));
     const own = (endpoints[cell] ?? []).filter((url) => !isSecure || url.startsWith('https:'));
     const settings = { ...this.#settings, voters: undefined, cell: undefined, signal: anySignal(this.#settings.signal, signal) };
-    if (!isOperatorToken(settings.token)) return new Http({ ...settings, endpoints: own });
-    return new Http(cell === number ? settings : { ...settings, endpoints: own, token: undefined });
+    if (!isOperatorToken(settings.token)) return new CliHttp({ ...settings, endpoints: own });
+    return new CliHttp(cell === number ? settings : { ...settings, endpoints: own, token: undefined });
   }
 
   /** Streams the body of the answer. `withinMs` limits the whole download. @throws ApiError if no node answers. */
@@ -260,7 +260,7 @@ const pageSize = 1000;
  * another node.
  */
 export async function* everyItem<T>(
-  http: () => Pick<Http, 'request'>,
+  http: () => Pick<CliHttp, 'request'>,
   path: string,
   page: z.ZodType<{ items: T[]; cursor?: string | null | undefined }>,
   query: RequestOptions['query'],

@@ -12,7 +12,7 @@ import { clusterInUse, mayLearnVoters } from './known-clusters.ts';
 import { isOperatorToken } from '../../src/state/tokens.ts';
 import type { Context } from './context.ts';
 import { usageError } from './errors.ts';
-import { Http } from './http.ts';
+import { CliHttp } from './http.ts';
 import { noteMissing } from './missing-cells.ts';
 import { isOfThisMachine, readToken, tokenIn, trustIn, urlIn } from './operator-token.ts';
 import { Printer } from './output.ts';
@@ -21,9 +21,9 @@ import { readSettingsSync } from './user-file.ts';
 
 /** Everything that a client command needs. */
 export interface Session {
-  readonly http: Http;
+  readonly http: CliHttp;
   /** The same for one node. */
-  readonly at: (url: string, timeoutMs?: number) => Http;
+  readonly at: (url: string, timeoutMs?: number) => CliHttp;
   /**
    * Like `at`, but sends the token only to one of the endpoints. A learner names its own address, and needs only a join
    * token for that.
@@ -117,15 +117,15 @@ function sessionOf(flags: GlobalFlags, context: Context, operator?: OwnNode): Se
   /** Requests that don't go through the directory of voters give the token to no node that has left either. */
   const tokenFor = (urls: readonly string[]): string | undefined =>
     isOperator || !mayLearnVoters(flags, env) || !urls.some((url) => hasLeft(url, memory?.read())) ? token : undefined;
-  const ask = (urls: readonly string[], limitMs = timeoutMs): Http =>
-    new Http({ endpoints: urls, token: tokenFor(urls), tls, maxAgeMs, timeoutMs: limitMs, signal: interrupt });
-  const atLearner = (url: string, limitMs = timeoutMs): Http =>
-    endpoints.includes(url) ? ask([url], limitMs) : new Http({ endpoints: [url], tls, timeoutMs: limitMs, signal: interrupt });
+  const ask = (urls: readonly string[], limitMs = timeoutMs): CliHttp =>
+    new CliHttp({ endpoints: urls, token: tokenFor(urls), tls, maxAgeMs, timeoutMs: limitMs, signal: interrupt });
+  const atLearner = (url: string, limitMs = timeoutMs): CliHttp =>
+    endpoints.includes(url) ? ask([url], limitMs) : new CliHttp({ endpoints: [url], tls, timeoutMs: limitMs, signal: interrupt });
   const learnVoters = operator === undefined && mayLearnVoters(flags, env);
   const voters = directoryFor({ endpoints, token, tls, learnVoters, memory, signal: interrupt });
   return {
     voters,
-    http: new Http({
+    http: new CliHttp({
       voters,
       endpoints,
       token: voters === undefined ? tokenFor(endpoints) : token,

@@ -5,7 +5,7 @@ import type { Context } from '../cli/context.ts';
 import { interrupted } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
 import { writeNewFile } from '../cli/files.ts';
-import type { Http } from '../cli/http.ts';
+import type { CliHttp } from '../cli/http.ts';
 import { noteIfOutside } from '../cli/member-names.ts';
 import { openSession, wayTo } from '../cli/session.ts';
 
@@ -48,7 +48,7 @@ export function addDebugCommands(program: Command, context: Context): void {
 const paths = ['/v1/debug', '/v1/partition', '/v1/partition/history', '/v1/upgrade'];
 
 /** Facts that a node gives of itself, by path. If it answers some requests only, the other errors are facts too. */
-async function factsOf(http: Http, timeoutMs: number): Promise<Readonly<Record<string, unknown>>> {
+async function factsOf(http: CliHttp, timeoutMs: number): Promise<Readonly<Record<string, unknown>>> {
   const said = (job: Promise<unknown>): Promise<unknown> => job.catch((error: unknown) => ({ error: messageOf(error) }));
   try {
     const facts: Record<string, unknown> = { '/v1/status': await http.request('GET', '/v1/status') };
@@ -60,7 +60,7 @@ async function factsOf(http: Http, timeoutMs: number): Promise<Readonly<Record<s
   }
 }
 
-async function linesOf(http: Http, timeoutMs: number): Promise<readonly string[]> {
+async function linesOf(http: CliHttp, timeoutMs: number): Promise<readonly string[]> {
   const pieces: Uint8Array[] = [];
   for await (const piece of await http.download('/metrics', timeoutMs)) pieces.push(piece);
   return Buffer.concat(pieces).toString('utf8').trimEnd().split('\n');

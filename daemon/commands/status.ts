@@ -8,7 +8,7 @@ import { duration } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { example } from '../cli/example.ts';
-import { ApiError, type Http, pause } from '../cli/http.ts';
+import { ApiError, type CliHttp, pause } from '../cli/http.ts';
 import { isOfThisMachine } from '../cli/operator-token.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { cellHealth, statusOfCells } from '../doctor/cell-checks.ts';
@@ -94,7 +94,7 @@ async function probe(session: Session, check: Probe, endMs: number | undefined):
 }
 
 /** A service has its node in QUORATE_DATA_DIR. That node's settings tell the scheme, which TLS changes. */
-async function portsToProbe({ at, settings, cluster, context }: Session): Promise<readonly { url: string; http: Http }[]> {
+async function portsToProbe({ at, settings, cluster, context }: Session): Promise<readonly { url: string; http: CliHttp }[]> {
   const named = settings.endpoints.map((url) => ({ url, http: at(url) }));
   const dataDir = context.env['QUORATE_DATA_DIR'];
   const own = dataDir ? await (await import('../node/own-port.ts')).ownPort(dataDir, context) : undefined;

@@ -11,7 +11,7 @@ import { countByRegion, textOfByRegion, totalOf } from '../../src/placement/layo
 import { type Status, statusSchema } from '../cli/answers/status.ts';
 import { CliError, exitCodes, interrupted, usageError } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
-import { Http, pause } from '../cli/http.ts';
+import { CliHttp, pause } from '../cli/http.ts';
 import { adminTokenFile, readToken } from '../cli/operator-token.ts';
 import type { RegionPlan } from '../cli/regions.ts';
 import { logVariable } from '../cli/log-limit.ts';
@@ -265,10 +265,10 @@ export class DevCluster {
     }
   }
 
-  #http(nodes: readonly DevNode[]): Http {
+  #http(nodes: readonly DevNode[]): CliHttp {
     const tokenFile = join(this.#directory, adminTokenFile);
     const token = existsSync(tokenFile) ? readToken(tokenFile) : undefined;
-    return new Http({ endpoints: nodes.map(({ http }) => http), token, timeoutMs: 1_000 * nodes.length, signal: this.#interrupt });
+    return new CliHttp({ endpoints: nodes.map(({ http }) => http), token, timeoutMs: 1_000 * nodes.length, signal: this.#interrupt });
   }
 
   async #lastWords(name: string): Promise<string> {

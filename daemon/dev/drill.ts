@@ -11,7 +11,7 @@ import type { SnapshotRecord } from '../../src/state/snapshot/snapshot-fields.ts
 import { forNewCluster, lineOf } from '../../src/state/snapshot/snapshot.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted } from '../cli/errors.ts';
-import { Http, pause } from '../cli/http.ts';
+import { CliHttp, pause } from '../cli/http.ts';
 import { operatorToken } from '../cli/operator-token.ts';
 import { withoutSettings } from '../cli/settings.ts';
 import { freeRange } from '../node/addresses.ts';
@@ -107,7 +107,7 @@ async function serve(dataDir: string, port: number, { executable, interrupt }: C
   child.once('error', (error) => (log = error.message));
   const closed = new Promise((resolve) => child.once('close', resolve));
   try {
-    const http = new Http({ endpoints: [`http://127.0.0.1:${port}`], token, timeoutMs: 30_000, signal: interrupt });
+    const http = new CliHttp({ endpoints: [`http://127.0.0.1:${port}`], token, timeoutMs: 30_000, signal: interrupt });
     const lateMs = performance.now() + readyMs;
     while ((await http.request('GET', '/readyz').catch(() => undefined)) === undefined) {
       if (interrupt.aborted) throw interrupted();

@@ -1,6 +1,6 @@
 import { voteAnswer } from '../../src/contract/answers/votes.ts';
 import { pageWith, pickFields } from '../../src/contract/lenient.ts';
-import type { Http } from '../cli/http.ts';
+import type { CliHttp } from '../cli/http.ts';
 import { voteIdSchema } from '../cli/suggestions.ts';
 import type { Check } from './cluster-checks.ts';
 import type { MemberView } from './member-view.ts';
@@ -8,7 +8,7 @@ import type { MemberView } from './member-view.ts';
 const votesSchema = pageWith(pickFields(voteAnswer, 'state', 'kind', 'payload', 'leftMs').extend({ id: voteIdSchema }));
 
 /** A check only while a vote is open that would make a learner a voter. Open votes come first in the list. */
-export async function ballotChecks(views: readonly MemberView[], http: Http): Promise<readonly Check[]> {
+export async function ballotChecks(views: readonly MemberView[], http: CliHttp): Promise<readonly Check[]> {
   const learners = views.filter(({ voter }) => !voter);
   if (learners.length === 0) return [];
   const answer = await http.request('GET', '/v1/votes').catch(() => undefined);

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { pageWith } from '../../src/contract/lenient.ts';
 import { cellsFrom } from '../../src/core/cell.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
-import { everyItem, type Http } from '../cli/http.ts';
+import { everyItem, type CliHttp } from '../cli/http.ts';
 import type { Session } from '../cli/session.ts';
 import { type Check, healthChecks } from './cluster-checks.ts';
 import { viewsOf } from './member-view.ts';
@@ -14,7 +14,7 @@ const record = z.looseObject({});
 /** Fields that each cell has of its own. */
 const ownFields = new Set(['pause', 'spent', 'periodEndsAt', 'waiting', 'running', 'tasks', 'level', 'closed', 'creator', 'expires']);
 
-async function named(http: Http, path: string, field: string, cell: number): Promise<Holdings> {
+async function named(http: CliHttp, path: string, field: string, cell: number): Promise<Holdings> {
   const found = new Map<string, string>();
   const all =
     field === 'id'
@@ -28,17 +28,17 @@ async function named(http: Http, path: string, field: string, cell: number): Pro
 const subjects = [
   {
     name: 'tokens',
-    read: (http: Http, cell: number) => named(http, '/v1/tokens', 'id', cell),
+    read: (http: CliHttp, cell: number) => named(http, '/v1/tokens', 'id', cell),
     next: 'revoke it with `quorate token revoke ID`, and create another if it is needed',
   },
   {
     name: 'queues',
-    read: (http: Http, cell: number) => named(http, '/v1/queues', 'name', cell),
+    read: (http: CliHttp, cell: number) => named(http, '/v1/queues', 'name', cell),
     next: 'compare `quorate queue get NAME --cell N`, then repeat `quorate queue set` or `quorate queue delete`',
   },
   {
     name: 'routes',
-    read: async (http: Http, cell: number): Promise<Holdings> => {
+    read: async (http: CliHttp, cell: number): Promise<Holdings> => {
       const { rules } = z.object({ rules: z.unknown() }).parse(await http.request('GET', '/v1/routes', { query: { cell } }));
       return new Map([['the table', JSON.stringify(rules)]]);
     },
@@ -58,7 +58,7 @@ function differences(cells: readonly { readonly cell: number; readonly has: Hold
 
 /** The status of each cell through the node that is asked; undefined for a cell that doesn't answer. */
 export const statusOfCells = (
-  http: Http,
+  http: CliHttp,
   of: number,
   limit: { readonly timeoutMs?: number } = {},
 ): Promise<readonly (Status | undefined)[]> =>

@@ -1,10 +1,10 @@
-import type { Http } from '../cli/http.ts';
+import type { CliHttp } from '../cli/http.ts';
 import { textOfLayout } from '../cli/regions.ts';
 import { layoutAnswerSchema } from '../cli/answers/layout.ts';
 import type { Check } from './cluster-checks.ts';
 
 /** Checks whether the voters are where the layout wants them. No check without a layout, or if no node can say. */
-export async function layoutChecks(http: Http): Promise<readonly Check[]> {
+export async function layoutChecks(http: CliHttp): Promise<readonly Check[]> {
   const answer = await http.request('GET', '/v1/layout', { query: { consistency: 'local' } }).catch(() => undefined);
   const { layout = null, problems = [] } = layoutAnswerSchema.safeParse(answer).data ?? {};
   if (layout === null) return [];

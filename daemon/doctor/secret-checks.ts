@@ -1,9 +1,9 @@
-import type { Http } from '../cli/http.ts';
+import type { CliHttp } from '../cli/http.ts';
 import { isUnguarded, secretsSchema, unguarded } from '../cli/answers/secrets.ts';
 import type { Check } from './cluster-checks.ts';
 
 /** Checks whether members can still open the secrets, and only they. No check if the cluster can't say. */
-export async function secretChecks(http: Http): Promise<readonly Check[]> {
+export async function secretChecks(http: CliHttp): Promise<readonly Check[]> {
   const answer = await http.request('GET', '/v1/secrets', { query: { consistency: 'local' } }).catch(() => undefined);
   const found = secretsSchema.safeParse(answer);
   if (!found.success) return [];

@@ -3,7 +3,7 @@ import { itemOf, pageWith, pickFields } from '../../src/contract/lenient.ts';
 import { isLoopback } from '../../src/core/loopback.ts';
 import { loopbackMachine, machineOf } from '../../src/placement/machines.ts';
 import { exitCodes, tooFewVotersAdvice } from '../cli/errors.ts';
-import { Http } from '../cli/http.ts';
+import { CliHttp } from '../cli/http.ts';
 import type { Session } from '../cli/session.ts';
 import { canChangeMembers, type Check } from './cluster-checks.ts';
 import { askStatus, isBarred, type MemberView, refusalOf, turnoutOf } from './member-view.ts';
@@ -24,7 +24,7 @@ export function withoutTls(views: readonly MemberView[]): string | undefined {
 export async function openPorts(views: readonly MemberView[], { settings, context }: Session): Promise<readonly string[]> {
   const asked = views.filter((view) => view.status !== undefined);
   const { tls } = settings;
-  const stranger = { at: (url: string) => new Http({ endpoints: [url], tls, timeoutMs: 1_000, signal: context.interrupt }) };
+  const stranger = { at: (url: string) => new CliHttp({ endpoints: [url], tls, timeoutMs: 1_000, signal: context.interrupt }) };
   const answers = await Promise.all(asked.map(({ http }) => askStatus(http, stranger)));
   const open = asked.filter((_, i) => answers[i] !== undefined);
   const refusals = await Promise.all(asked.filter((view) => !open.includes(view)).map(({ http }) => refusalOf(http, stranger)));
@@ -35,7 +35,7 @@ export async function openPorts(views: readonly MemberView[], { settings, contex
 const tokensSchema = pageWith(pickFields(itemOf(clientTokensAnswer), 'id', 'creator', 'expires', 'machine'));
 
 /** Checks that tokens expire, but for that of `cluster init`. No check for a client that may not list them. */
-export async function tokenChecks(http: Http): Promise<readonly Check[]> {
+export async function tokenChecks(http: CliHttp): Promise<readonly Check[]> {
   const answer = await http.request('GET', '/v1/tokens', { query: { consistency: 'local' } }).catch(() => undefined);
   const found = tokensSchema.safeParse(answer);
   if (!found.success) return [];

@@ -3,7 +3,7 @@ import { replicationAnswer } from '../../src/contract/answers/replication.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { regionOf, zoneOf } from '../../src/placement/layout.ts';
 import { membersSchema } from '../cli/answers/status.ts';
-import type { Http } from '../cli/http.ts';
+import type { CliHttp } from '../cli/http.ts';
 import type { layoutAnswerSchema } from '../cli/answers/layout.ts';
 
 const replicationSchema = pickFields(replicationAnswer, 'leader').extend({
@@ -22,7 +22,7 @@ export interface Member {
   readonly lastContactMs: number;
 }
 
-export async function membersOf(http: Http): Promise<readonly Member[]> {
+export async function membersOf(http: CliHttp): Promise<readonly Member[]> {
   const { leader, members } = replicationSchema.parse(await http.request('GET', '/v1/replication'));
   const { items } = membersSchema.parse(await http.request('GET', '/v1/members'));
   return members.flatMap(({ nodeId, ...lag }) => {

@@ -1,6 +1,6 @@
 import { spanText } from '../../src/tasks/gates/gate.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import type { Http } from '../cli/http.ts';
+import type { CliHttp } from '../cli/http.ts';
 import type { Invitation } from './invitation.ts';
 
 /** Nodes can't connect if their clocks are an hour apart, because of the dates in the certificates of their links. */
@@ -13,7 +13,7 @@ const notableSkewMs = 60_000;
  *
  * @throws CliError if a node here couldn't connect to that one.
  */
-export async function checkClock(http: Http, { kind }: Invitation): Promise<string | undefined> {
+export async function checkClock(http: CliHttp, { kind }: Invitation): Promise<string | undefined> {
   let aheadMs = Number.NaN;
   await http.request('GET', '/livez', { onAnswer: ({ rawHeaders }) => (aheadMs = Date.parse(String(rawHeaders?.['date'])) - Date.now()) });
   if (!(Math.abs(aheadMs) >= notableSkewMs)) return undefined;

@@ -7,7 +7,7 @@ import { nodeId } from '../../src/core/ids.ts';
 import { hasAutoRole, nextRoleChange, type RoleChange, type RoleHolder, votersForVotes } from '../../src/placement/auto-roles.ts';
 import { machineOf } from '../../src/placement/machines.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
-import { ApiError, Http, pause } from '../cli/http.ts';
+import { ApiError, CliHttp, pause } from '../cli/http.ts';
 import type { ClientTls } from '../../src/client/types.ts';
 
 export interface SurveyedMember extends RoleHolder {
@@ -31,7 +31,7 @@ export interface ClusterSurvey {
 
 /** A way to a cluster. The members' own ports are asked without a token. */
 export interface Vantage {
-  readonly http: Http;
+  readonly http: CliHttp;
   readonly tls: ClientTls | undefined;
   readonly signal: AbortSignal;
 }
@@ -87,7 +87,7 @@ async function stateOf(member: Status['members'][number], status: Status, { tls,
   // The addresses of other nodes may be valid only within their network.
   if (!hasAutoRole(member)) return heard ? 'up' : 'down';
   try {
-    await new Http({ endpoints: [member.http], tls, timeoutMs: probeMs, signal }).request('GET', '/readyz');
+    await new CliHttp({ endpoints: [member.http], tls, timeoutMs: probeMs, signal }).request('GET', '/readyz');
     return 'up';
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;

@@ -13,7 +13,7 @@ import { readIfThere, writeDurably } from '../../src/storage/files.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, withStep } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
-import { ApiError, Http } from '../cli/http.ts';
+import { ApiError, CliHttp } from '../cli/http.ts';
 import { isOfThisMachine } from '../cli/operator-token.ts';
 import { noteTo } from '../cli/output.ts';
 import { bareHostOf } from '../node/addresses.ts';
@@ -36,7 +36,7 @@ interface Joiner {
   readonly invitation: Invitation;
   readonly choices: JoinChoices;
   readonly contact: Contact;
-  readonly http: Http;
+  readonly http: CliHttp;
   readonly draft: ClusterFiles;
 }
 
@@ -48,7 +48,7 @@ interface Joiner {
  */
 export async function acceptInvitation(invitation: Invitation, choices: JoinChoices, context: Context): Promise<Membership> {
   const contact = await findContact(invitation);
-  const http = new Http({ endpoints: [contact.url], tls: { ca: contact.ca }, timeoutMs: answerMs, signal: context.interrupt });
+  const http = new CliHttp({ endpoints: [contact.url], tls: { ca: contact.ca }, timeoutMs: answerMs, signal: context.interrupt });
   const warning = await checkClock(http, invitation);
   if (warning !== undefined) noteTo(context, warning);
   const draft = clusterFiles(context.env, `draft-${hash('sha256', invitation.secret).slice(0, 12)}`);

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { signedVotersIn } from '../../src/client/link/signed-voters.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { ApiError, Http } from '../cli/http.ts';
+import { ApiError, CliHttp } from '../cli/http.ts';
 import { checkedEndpoint, usualTimeoutMs } from '../cli/settings.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { clusterFiles } from './home.ts';
@@ -20,7 +20,7 @@ export async function memberAmong(addresses: string, { env, interrupt }: Context
     const url = checkedEndpoint(`https://${address.trim().replace(/^https?:\/\//, '')}`, '--endpoints');
     const query = { nonce: randomBytes(16).toString('hex') };
     try {
-      const http = new Http({ endpoints: [url], tls, timeoutMs: usualTimeoutMs, signal: interrupt });
+      const http = new CliHttp({ endpoints: [url], tls, timeoutMs: usualTimeoutMs, signal: interrupt });
       const list = signedVotersIn(await http.request('GET', '/v1/members/roster', { query }), query.nonce);
       if (list?.members.includes(list.by) === true) return url;
       failures.push(`the node at ${url} has left the cluster`);

@@ -6,7 +6,7 @@ import { isThere, writeDurably } from '../../src/storage/files.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted } from '../cli/errors.ts';
-import { ApiError, Http, pause } from '../cli/http.ts';
+import { ApiError, CliHttp, pause } from '../cli/http.ts';
 import { tokenIn, urlFile } from '../cli/operator-token.ts';
 import { usualTimeoutMs, withoutSettings } from '../cli/settings.ts';
 import { readSettings } from '../cli/user-file.ts';
@@ -57,10 +57,10 @@ export class OwnNode {
   }
 
   /** Asks the node with its operator's token, which is valid also without a majority. */
-  async asOperator(): Promise<Http> {
+  async asOperator(): Promise<CliHttp> {
     const token = tokenIn(this.#files.node);
     const tls = { ca: await readSettings(this.#files.ca) };
-    return new Http({ endpoints: [await this.url()], token, tls, timeoutMs: usualTimeoutMs, signal: this.#context.interrupt });
+    return new CliHttp({ endpoints: [await this.url()], token, tls, timeoutMs: usualTimeoutMs, signal: this.#context.interrupt });
   }
 
   async vantage(): Promise<Vantage> {

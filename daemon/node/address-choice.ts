@@ -21,7 +21,7 @@ const textOf = ({ scheme, host, port }: PortAddress): string =>
   scheme === '' ? hostPort(host, port) : new URL(`${scheme}://${hostPort(host, port)}`).origin;
 
 /** The place of a node's machine in the network. */
-export interface Whereabouts {
+export interface NetworkLocation {
   /** Every address of the machine. */
   readonly local: readonly string[];
   /** The addresses that the node could announce, the best first. */
@@ -38,22 +38,22 @@ const isHostName = (host: string): boolean => isIP(host) === 0 && !isLoopback(ho
  * The address that the members should have for one port, if no setting names it. Returns undefined if the `known`
  * address has never been the node's own: a proxy or a router forwards it, and only the operator can change it.
  */
-export function chooseAddress(known: string, listening: PortAddress, whereabouts: Whereabouts): string | undefined {
+export function chooseAddress(known: string, listening: PortAddress, networkLocation: NetworkLocation): string | undefined {
   const before = portAddressIn(known);
   if (before === undefined || listening.port === 0) return undefined;
-  if (!leadsTo(before, listening, whereabouts) && !whereabouts.wasOwn(known)) return undefined;
+  if (!leadsTo(before, listening, networkLocation) && !networkLocation.wasOwn(known)) return undefined;
   // A node that is started on loopback for a repair has not moved there.
   if (isLoopback(listening.host) && !isLoopback(before.host)) return known;
-  const chosen = textOf({ ...listening, host: chooseHost(before.host, listening.host, whereabouts) });
+  const chosen = textOf({ ...listening, host: chooseHost(before.host, listening.host, networkLocation) });
   return chosen === textOf(before) ? known : chosen;
 }
 
-function leadsTo({ scheme, host, port }: PortAddress, listening: PortAddress, { local }: Whereabouts): boolean {
+function leadsTo({ scheme, host, port }: PortAddress, listening: PortAddress, { local }: NetworkLocation): boolean {
   if (port !== listening.port || (scheme === 'https' && listening.scheme === 'http')) return false;
   return isHostName(host) || isLoopback(host) || host === listening.host || local.includes(host);
 }
 
-function chooseHost(known: string, listening: string, { local, candidates, preferred }: Whereabouts): string {
+function chooseHost(known: string, listening: string, { local, candidates, preferred }: NetworkLocation): string {
   // A name follows its machine, and certificates are issued for it.
   if (isHostName(known) || (known === 'localhost' && isLoopback(listening))) return known;
   if (!isWildcard(listening)) return isIP(listening) === 0 && local.includes(known) ? known : listening;

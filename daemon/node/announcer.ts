@@ -4,7 +4,7 @@ import { messageOf } from '../../src/core/errors.ts';
 import { isLoopback } from '../../src/core/loopback.ts';
 import { type Logger, type MemberInfo, type Node, readIfThere, writeDurably } from '../../src/index.ts';
 import { pause } from '../cli/http.ts';
-import { chooseAddress, portAddressIn, type Whereabouts } from './address-choice.ts';
+import { chooseAddress, portAddressIn, type NetworkLocation } from './address-choice.ts';
 import { type Addresses, isWildcard } from './addresses.ts';
 import type { NodeSettings } from './config.ts';
 import { interfaceAddresses, machineAddresses, sourceAddress } from './machine-addresses.ts';
@@ -60,7 +60,7 @@ export class Announcer {
     const known = members.find((member) => member.nodeId === nodeId);
     if (known === undefined) return;
     const others = members.filter((member) => member !== known);
-    const { http, peer } = await this.#choose(known, await this.#whereabouts(others, partition.reachable));
+    const { http, peer } = await this.#choose(known, await this.#networkLocation(others, partition.reachable));
     if (leader === null || isCatchingUp === true || stateVersion < floorVersion) return;
     if (http === known.http && peer === known.peer) return;
     // Two copies of one node would keep taking the address from each other.
@@ -69,11 +69,11 @@ export class Announcer {
     logger.info({ http, peer }, 'announced the new addresses of this node');
   }
 
-  async #choose(known: Addresses, whereabouts: Whereabouts): Promise<Addresses> {
+  async #choose(known: Addresses, networkLocation: NetworkLocation): Promise<Addresses> {
     const { httpTls, httpHost, httpPort, peerHost, peerPort, advertiseHttp, advertisePeer } = this.#parts.settings;
     const clientPort = { scheme: httpTls === undefined ? 'http' : 'https', host: httpHost, port: httpPort };
-    const http = advertiseHttp === undefined ? chooseAddress(known.http, clientPort, whereabouts) : new URL(advertiseHttp).origin;
-    const peer = advertisePeer ?? chooseAddress(known.peer, { scheme: '', host: peerHost, port: peerPort }, whereabouts);
+    const http = advertiseHttp === undefined ? chooseAddress(known.http, clientPort, networkLocation) : new URL(advertiseHttp).origin;
+    const peer = advertisePeer ?? chooseAddress(known.peer, { scheme: '', host: peerHost, port: peerPort }, networkLocation);
     const differs = (address: string, port: number): boolean => portAddressIn(address)?.port !== port;
     if ((http === undefined && differs(known.http, httpPort)) || (peer === undefined && differs(known.peer, peerPort)))
       this.#warnOnce({ http: known.http, peer: known.peer }, atOtherPorts);
@@ -81,7 +81,7 @@ export class Announcer {
     return { http: http ?? known.http, peer: peer ?? known.peer };
   }
 
-  async #whereabouts(others: readonly MemberInfo[], reachable: readonly string[]): Promise<Whereabouts> {
+  async #networkLocation(others: readonly MemberInfo[], reachable: readonly string[]): Promise<NetworkLocation> {
     const { role, httpHost, peerHost } = this.#parts.settings;
     const wasOwn = (address: string): boolean => role === 'auto' || this.#own.includes(address);
     const local = interfaceAddresses();

@@ -19,7 +19,7 @@ import { isThere } from '../../src/storage/files.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
-import { ApiError, Http, pause } from '../cli/http.ts';
+import { ApiError, CliHttp, pause } from '../cli/http.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { bareHostOf, checkFree, hostPort, joiningAddresses } from './addresses.ts';
 import { authorityFile } from './authority-files.ts';
@@ -148,7 +148,7 @@ async function isByVoter(
 }
 
 async function ask({ url, tls }: Omit<JoinOptions, 'token'>, body: unknown, signal: AbortSignal): Promise<unknown> {
-  const http = new Http({ endpoints: [url], tls: { ...tls, maxTextBytes: maxAnswerBytes }, timeoutMs: patienceMs, signal });
+  const http = new CliHttp({ endpoints: [url], tls: { ...tls, maxTextBytes: maxAnswerBytes }, timeoutMs: patienceMs, signal });
   const endMs = performance.now() + patienceMs;
   for (;;) {
     try {

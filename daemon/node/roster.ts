@@ -17,7 +17,7 @@ import {
   writeDurably,
 } from '../../src/index.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { Http, pause } from '../cli/http.ts';
+import { CliHttp, pause } from '../cli/http.ts';
 import { member } from './genesis.ts';
 
 /**
@@ -92,7 +92,7 @@ const maxAnswerBytes = 4 * 1024 * 1024;
 type OwnCertificate = Pick<Tls | ClientTls, 'cert' | 'key'>;
 
 /** The client port of a member. Signatures prove more than its certificate, whose authority this node may not know. */
-export function memberAt(url: string, signal: AbortSignal, own?: OwnCertificate, maxTextBytes = maxAnswerBytes): Http {
+export function memberAt(url: string, signal: AbortSignal, own?: OwnCertificate, maxTextBytes = maxAnswerBytes): CliHttp {
   const tls = {
     cert: own?.cert?.toString(),
     key: own?.key?.toString(),
@@ -100,7 +100,7 @@ export function memberAt(url: string, signal: AbortSignal, own?: OwnCertificate,
     keepAlive: false,
     maxTextBytes,
   } as const;
-  return new Http({ endpoints: [url], tls, timeoutMs: 2_000, signal });
+  return new CliHttp({ endpoints: [url], tls, timeoutMs: 2_000, signal });
 }
 
 export const signedRosterSchema = z.object({ by: member.shape.nodeId, signature: z.string().max(128), roster: z.unknown() });

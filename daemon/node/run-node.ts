@@ -80,7 +80,7 @@ export async function runNode(
   await checkRecovered(dataDir, genesis);
   const log = logLines();
   const logger = createLogger(settings, log);
-  const end = new Ending(context, stopOnStdinEnd);
+  const end = new Shutdown(context, stopOnStdinEnd);
   const keeper = new RosterKeeper(join(dataDir, rosterFile), logger);
   const rollCall = new AbortController();
   const crashes = new Crashes(dataDir);
@@ -213,7 +213,7 @@ const runsTwice = (dataDir: string, url: string): CliError =>
     'keep one copy: delete this one, or stop the other one and start this one again',
   );
 
-function endBadly(error: Error, end: Ending, logger: ReturnType<typeof createLogger>): void {
+function endBadly(error: Error, end: Shutdown, logger: ReturnType<typeof createLogger>): void {
   const reason = restarts.get(codeOf(error));
   if (reason !== undefined) return end.stop(reason);
   logger.fatal({ err: error }, 'the node cannot continue');
@@ -322,7 +322,7 @@ const isRestart = (reason: string | undefined): boolean => restarts.values().som
 const superseded = 'a promotion has ended this cluster';
 
 /** The end of a daemon's life, whatever causes it. Only the first cause counts. */
-class Ending {
+class Shutdown {
   /** Resolves with the reason for a requested stop; rejects if the daemon can't continue. */
   readonly reached: Promise<string>;
   #stop: (reason: string) => void = () => {};

@@ -14,7 +14,7 @@ import { isThere } from '../../src/storage/files.ts';
 import { flawOfPromotion, type Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { ApiError, type Http, pause } from '../cli/http.ts';
+import { ApiError, type CliHttp, pause } from '../cli/http.ts';
 import { cannotListen } from './addresses.ts';
 import type { NodeSettings } from './config.ts';
 import { createLogger, logLines } from './logger.ts';
@@ -27,7 +27,7 @@ import { readTls } from './tls.ts';
 export type Standing = z.infer<typeof standingSchema>;
 
 /** Reaches the client port of another node. */
-export type Reach = (url: string, maxAnswerBytes?: number) => Promise<Http>;
+export type Reach = (url: string, maxAnswerBytes?: number) => Promise<CliHttp>;
 
 export const reachOf =
   (dataDir: string, settings: Pick<NodeSettings, 'httpTls'>, signal: AbortSignal): Reach =>

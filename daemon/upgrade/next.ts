@@ -4,7 +4,7 @@ import { pickFields } from '../../src/contract/lenient.ts';
 import { type Permit, permitKey, permitMs, roundKey } from '../../src/core/permit.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { ApiError, type Http, pause } from '../cli/http.ts';
+import { ApiError, type CliHttp, pause } from '../cli/http.ts';
 import type { Session } from '../cli/session.ts';
 import { latencyMs, trafficOf } from './judge.ts';
 import { dueOf, objectionTo, upgradedOf, type Wish } from './order.ts';
@@ -136,7 +136,7 @@ async function handOver(session: Session, found: Survey, node: Seen, { isBack }:
   return pickFields(transferAnswer, 'leader').parse(answer).leader;
 }
 
-const put = (http: Http, key: string, value: object, ifVersion?: number): Promise<unknown> =>
+const put = (http: CliHttp, key: string, value: object, ifVersion?: number): Promise<unknown> =>
   http.request('PUT', `/v1/kv/${key}`, { body: { value: JSON.stringify(value), ifVersion }, idempotencyKey: crypto.randomUUID() });
 
 /**

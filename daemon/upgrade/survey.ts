@@ -10,7 +10,7 @@ import { counted } from '../../src/core/words.ts';
 import { keySchema } from '../cli/answers/keys.ts';
 import { statusSchema } from '../cli/answers/status.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
-import { ApiError, type Http, pause } from '../cli/http.ts';
+import { ApiError, type CliHttp, pause } from '../cli/http.ts';
 import { checkInside } from '../cli/member-names.ts';
 import { type Session, wayTo } from '../cli/session.ts';
 import { type Finding, trafficSchema, type Vitals, vitalsSchema } from './judge.ts';
@@ -40,7 +40,7 @@ const auditSchema = z.object({ audit: pickFields(statusAnswer.shape.audit.unwrap
 export interface Seen extends Member {
   readonly url: string;
   /** For questions that it answers at once. */
-  readonly http: Http;
+  readonly http: CliHttp;
   readonly holds: boolean;
 }
 
@@ -125,7 +125,7 @@ export async function survey(session: Session): Promise<Survey> {
   };
 }
 
-async function unreadiness(node: Http): Promise<string | undefined> {
+async function unreadiness(node: CliHttp): Promise<string | undefined> {
   try {
     await node.request('GET', '/readyz');
     return undefined;

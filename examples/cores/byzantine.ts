@@ -4,7 +4,7 @@
 import type { Ballot, Expiry, SignedBallot, SignedExpiry } from '../../src/byzantine/ballots/ballot.ts';
 import { expired, split } from '../../src/byzantine/ballots/witness.ts';
 import { type Signable, signBatch } from '../../src/byzantine/certificates/attestation.ts';
-import { memberNotary } from '../../src/byzantine/certificates/member-notary.ts';
+import { memberCrypto } from '../../src/byzantine/certificates/member-crypto.ts';
 import { genesisConfiguration } from '../../src/byzantine/configuration.ts';
 import { digestOf } from '../../src/byzantine/digest.ts';
 import { peerIdOf } from '../../src/byzantine/encoding/peer-id.ts';
@@ -19,13 +19,13 @@ const say = (line: string): unknown => process.stdout.write(`${line}\n`);
 // A member's id contains its public key, and its index is its place among the sorted ids.
 const keys = new Map([1, 2, 3, 4].map((seed) => signingKey(new Uint8Array(32).fill(seed))).map((key) => [peerIdOf(key.publicKey), key]));
 const configuration = genesisConfiguration('example', [...keys.keys()]);
-const notary = memberNotary(nodeHashes, verifySignature, configuration);
+const voteCrypto = memberCrypto(nodeHashes, verifySignature, configuration);
 
 const approve = 0;
 const reject = 1;
 const outcomeNames: Readonly<Record<number, string>> = { [approve]: 'approve', [reject]: 'reject', [split]: 'split', [expired]: 'expired' };
 const proposal = digestOf(nodeHashes.sha256(new TextEncoder().encode('deploy web 1.4')));
-const motion = { proposal, n: 4, items: 1, options: 2, minSupport: byzantineQuorum(4) };
+const proposalFacts = { proposal, n: 4, items: 1, options: 2, minSupport: byzantineQuorum(4) };
 
 function signatureOf(member: number, thing: Signable): SignedBallot['signature'] {
   const { sign } = defined(keys.get(configuration.members[member]?.nodeId ?? ''), 'each member has a key');
@@ -34,7 +34,7 @@ function signatureOf(member: number, thing: Signable): SignedBallot['signature']
 const signBallot = (ballot: Ballot): SignedBallot => ({ ballot, signature: signatureOf(ballot.voter, { type: 'ballot', ballot }) });
 const signExpiry = (expiry: Expiry): SignedExpiry => ({ expiry, signature: signatureOf(expiry.voter, { type: 'expiry', expiry }) });
 
-const honest = [0, 1, 2].map((self) => new Engine({ motion, self, boot: 1, notary, timeoutMs: 1000, viewMs: () => 150 }, 0));
+const honest = [0, 1, 2].map((self) => new Engine({ proposalFacts, self, boot: 1, voteCrypto, timeoutMs: 1000, viewMs: () => 150 }, 0));
 // On a real link, an HMAC from channel/authenticator.ts proves `from`.
 const network: (OutgoingStatement & { readonly from: number })[] = [];
 

@@ -11,7 +11,7 @@ import type { LogIndex, NodeId, Term } from '../../src/core/ids.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { InstallSnapshot, RaftMessage } from '../../src/raft/messages.ts';
-import { permitMessage, voteMessage } from '../../src/replica/liars/elections.ts';
+import { permitMessage, voteMessage } from '../../src/replica/liars/election-proofs.ts';
 import { encodeSessionCommand } from '../../src/wire/commands.ts';
 import { type Election, encodeFrame } from '../../src/wire/frames.ts';
 import { encodeGossip } from '../../src/wire/gossip.ts';

@@ -20,7 +20,7 @@ import type { GossipMessage } from '../../src/gossip/messages.ts';
 import type { Advert } from '../../src/partition/advert.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import { signHead } from '../../src/replica/audit/log-head.ts';
-import { voteMessage } from '../../src/replica/liars/elections.ts';
+import { voteMessage } from '../../src/replica/liars/election-proofs.ts';
 import { Flaw } from '../../src/state/field.ts';
 import { decodeBroadcast, encodeBroadcast, isBroadcastFrame } from '../../src/wire/broadcast.ts';
 import { decodeSessionCommand, encodeSessionCommand } from '../../src/wire/commands.ts';

@@ -1,7 +1,7 @@
 import { QuorateClient } from '../../src/client/client.ts';
 import type { Surroundings } from '../../src/client/surroundings.ts';
 import { pause } from '../../src/client/timers.ts';
-import { Http } from '../../src/client/link/http.ts';
+import { ClusterHttp } from '../../src/client/link/http.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
 import { cellOf } from '../../src/core/cell.ts';
 import { QuorateError } from '../../src/core/errors.ts';
@@ -142,7 +142,7 @@ export class CellClients {
   /** Repeats a request at any node of any cell until one answers. */
   #ask(method: 'GET' | 'PUT' | 'POST', path: string, body?: unknown, idempotencyKey?: string): Promise<unknown> {
     return this.#retryUntilAnswered(() => {
-      const http = new Http({ endpoints: [this.#anyOf(this.#endpoints.flat())], timeoutMs, surroundings: this.#surroundings });
+      const http = new ClusterHttp({ endpoints: [this.#anyOf(this.#endpoints.flat())], timeoutMs, surroundings: this.#surroundings });
       return http.request(method, path, { body, idempotencyKey });
     });
   }

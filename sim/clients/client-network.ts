@@ -1,5 +1,5 @@
 import { ClientConnection } from '../../src/api/stream/connection.ts';
-import { type StreamRoom, streamRoom } from '../../src/intake/stream-room.ts';
+import { type StreamLimits, streamLimitsOf } from '../../src/intake/stream-limits.ts';
 import type { HttpAnswer, HttpInit } from '../../src/client/link/secure-fetch.ts';
 import type { Timers } from '../../src/core/clock.ts';
 import { type Logger, silentLogger } from '../../src/core/logger.ts';
@@ -23,7 +23,7 @@ export interface ClientNetworkParts {
   /** Returns undefined while the node is down. */
   apiOf(node: number): ReachableApi | undefined;
   /** Rooms that all these streams share. By default each stream has its own. */
-  readonly rooms?: Partial<StreamRoom>;
+  readonly rooms?: Partial<StreamLimits>;
 }
 
 /** The network between users of the client library and the nodes: streams over virtual sockets, and HTTP. */
@@ -116,7 +116,7 @@ export class ClientNetwork {
       // A stream catches what its requests throw, broken invariants included, and only logs it.
       const logger: Logger = { ...silentLogger, error: ({ err }) => queue.fail(err) };
       this.#sockets.set(node, (this.#sockets.get(node) ?? new Set()).add(socket));
-      const room = { ...streamRoom(timers), ...this.#parts.rooms };
+      const room = { ...streamLimitsOf(timers), ...this.#parts.rooms };
       return { enter: (job) => timers.defer(job), accept: (far) => void new ClientConnection(far, service, logger, timers, room) };
     });
     // The node would suspect the client's agents, although they run (docs/guide/agents.md).

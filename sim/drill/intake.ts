@@ -1,6 +1,6 @@
 import { Budgets } from '../../src/intake/budgets.ts';
 import { FairQueue, FairTokens, type Waiting } from '../../src/intake/fair-queue.ts';
-import { Room, Share } from '../../src/intake/room.ts';
+import { SharedCapacity, CapacityShare } from '../../src/intake/shared-capacity.ts';
 import { hold } from '../violation.ts';
 import type { StateDriver } from './state-driver.ts';
 
@@ -27,8 +27,8 @@ function drillRoom(draws: Draws): void {
   const maxItems = 4 + draws.below(30);
   const maxBytes = 100 + draws.below(1000);
   const minBytes = draws.pick([0, 20]);
-  const room = new Room<string>(maxItems, maxBytes);
-  const connect = (sender: string) => ({ sender, share: new Share(room, sender, minBytes), held: new Array<number>() });
+  const room = new SharedCapacity<string>(maxItems, maxBytes);
+  const connect = (sender: string) => ({ sender, share: new CapacityShare(room, sender, minBytes), held: new Array<number>() });
   const connections = [...senders, 'a', 'a'].map(connect);
   for (let step = 0; step < steps; step++) {
     const connection = draws.pick(connections);

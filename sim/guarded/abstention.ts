@@ -1,5 +1,5 @@
 import type { NodeId } from '../../src/core/ids.ts';
-import type { Voting } from '../../src/voting/votes.ts';
+import type { Voting } from '../../src/voting/voting.ts';
 import { hold } from '../violation.ts';
 
 /**

@@ -9,7 +9,7 @@ import { forLog } from '../../src/node/votes/logged-vote-driver.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { Command } from '../../src/state/commands.ts';
 import { approvalPayload } from '../../src/tasks/gates/approval.ts';
-import type { Voting } from '../../src/voting/votes.ts';
+import type { Voting } from '../../src/voting/voting.ts';
 import { hold } from '../violation.ts';
 import { simulatedSign } from '../world/vote-keys.ts';
 import type { DeciderPorts } from './decider-ports.ts';

@@ -1,4 +1,4 @@
-import { Guard, type GuardOptions, type Judged } from '../../src/replica/guarded/guard.ts';
+import { CertificateGuard, type CertificateGuardOptions, type Judged } from '../../src/replica/guarded/certificate-guard.ts';
 import { decodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
 import type { Entry } from '../../src/raft/messages.ts';
 import type { GuardedEntry } from '../../src/wire/guarded.ts';
@@ -7,19 +7,19 @@ import type { GuardedEntry } from '../../src/wire/guarded.ts';
  * A guard that accepts every entry into the log while its node lies, both as leader and as follower. It still checks
  * entries correctly when they are applied.
  */
-export class LyingGuard extends Guard {
+export class LyingGuard extends CertificateGuard {
   readonly #lies: () => boolean;
 
-  constructor(options: GuardOptions, lies: () => boolean) {
+  constructor(options: CertificateGuardOptions, lies: () => boolean) {
     super(options);
     this.#lies = lies;
   }
 
-  override refusalOf(...of: Parameters<Guard['refusalOf']>): ReturnType<Guard['refusalOf']> {
+  override refusalOf(...of: Parameters<CertificateGuard['refusalOf']>): ReturnType<CertificateGuard['refusalOf']> {
     return this.#lies() ? undefined : super.refusalOf(...of);
   }
 
-  override flawOf(...of: Parameters<Guard['flawOf']>): ReturnType<Guard['flawOf']> {
+  override flawOf(...of: Parameters<CertificateGuard['flawOf']>): ReturnType<CertificateGuard['flawOf']> {
     return this.#lies() ? undefined : super.flawOf(...of);
   }
 

@@ -8,10 +8,10 @@ import type { ProposalId } from '../../src/byzantine/proposal.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
-import type { Voting } from '../../src/voting/votes.ts';
+import type { Voting } from '../../src/voting/voting.ts';
 import { messageIn } from '../votes/frames/frame-observer.ts';
 import { Liar } from '../votes/liar.ts';
-import type { Forge } from '../votes/light-notary.ts';
+import type { Forge } from '../votes/light-crypto.ts';
 import { macKeyOf, simulatedHashes as hashes, simulatedSign } from '../world/vote-keys.ts';
 import type { VoteChecker } from './vote-checker.ts';
 
@@ -74,10 +74,10 @@ export class VoteLies {
     const random = this.#random;
     const liar = new Liar({
       member,
-      motion: { proposal: id, n: vote.n, items: items.length, options: options.length, minSupport },
+      proposalFacts: { proposal: id, n: vote.n, items: items.length, options: options.length, minSupport },
       firstLeader: Number.parseInt(id.slice(0, 8), 16),
       random,
-      notary: this.#forge,
+      forge: this.#forge,
       overheard: () => ({ statements: vote.statements, ballots: [...vote.ballots.values()] }),
     });
     return this.#liars.set(id, random.below(4) === 0 ? 'silent' : liar).get(id);

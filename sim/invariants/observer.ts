@@ -4,7 +4,7 @@ import { equalBytes } from '../../src/core/bytes.ts';
 import { type AgentId, type LogIndex, type NodeId, nodeId, type TaskId, type Term } from '../../src/core/ids.ts';
 import type { Clock } from '../../src/core/clock.ts';
 import type { Replica } from '../../src/replica/replica.ts';
-import { permitLabel, voteLabel } from '../../src/replica/liars/elections.ts';
+import { permitLabel, voteLabel } from '../../src/replica/liars/election-proofs.ts';
 import type { ReplicaPorts } from '../../src/replica/replica-options.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { RaftStore, StoredState } from '../../src/storage/store.ts';

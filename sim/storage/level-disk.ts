@@ -7,7 +7,7 @@ import { lossOf, type OpenedStore, openStore } from '../../src/storage/opening.t
 import { decodeHead, type Head, termOf } from '../../src/storage/records.ts';
 import { call, type Routine, runRoutine } from '../../src/storage/routine.ts';
 import { markerName, openingIn, openingText, startsName } from '../../src/storage/start-files.ts';
-import { Damage, damaged, type Kept, mayBeginAnew } from '../../src/storage/storage-error.ts';
+import { Damage, damaged, type SalvagedState, mayBeginAnew } from '../../src/storage/storage-error.ts';
 import { hold } from '../violation.ts';
 import { rewriteOne } from './damage.ts';
 import { SideFiles } from './side-files.ts';
@@ -275,7 +275,7 @@ export class LevelDisk implements SimulatedDisk {
     }
   }
 
-  *#openStore(engine: VirtualEngine, kept?: Kept): Routine<OpenedStore> {
+  *#openStore(engine: VirtualEngine, kept?: SalvagedState): Routine<OpenedStore> {
     this.#disk.mount();
     const nonce = (): number => 1 + this.#random.below(2 ** 31);
     return yield* openStore(engine, {

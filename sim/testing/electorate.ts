@@ -1,7 +1,7 @@
 import { faultTolerance } from '../../src/byzantine/quorum.ts';
-import { rememberSignatures } from '../../src/byzantine/certificates/member-notary.ts';
+import { rememberSignatures } from '../../src/byzantine/certificates/member-crypto.ts';
 import { verifySignature } from '../../src/crypto/node.ts';
-import { Guard } from '../../src/replica/guarded/guard.ts';
+import { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
 import { rules, Signers } from '../guarded/signers.ts';
 import type { WorldOptions } from '../world/world.ts';
 
@@ -27,7 +27,7 @@ export function electorateOf(nodes: number): Electorate | undefined {
     genesis: JSON.stringify({ version: 1, clusterId: founding.cluster, members: ids.map((nodeId) => ({ nodeId })) }),
     options: {
       ids,
-      guardOf: () => new Guard({ rules: { ...rules, verify }, founding }),
+      guardOf: () => new CertificateGuard({ rules: { ...rules, verify }, founding }),
       signaturesOf: (id) => ({ verify, sign: (message) => signers.sign(id, message) }),
     },
   };

@@ -1,4 +1,4 @@
-import { abstain, bitmapOf, type Motion, type SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
+import { abstain, bitmapOf, type ProposalFacts, type SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
 import type { MemberIndex } from '../../src/byzantine/epoch.ts';
 import type { ByzantineMessage, OutgoingStatement, StatementMessage } from '../../src/byzantine/messages.ts';
 import type { OfPhase, Statement, Vote } from '../../src/byzantine/agreement/statement.ts';
@@ -6,7 +6,7 @@ import { valuesOf } from '../../src/byzantine/agreement/statement.ts';
 import { tallyOf } from '../../src/byzantine/ballots/tally.ts';
 import { expired, type Value, type Witness } from '../../src/byzantine/ballots/witness.ts';
 import type { Random } from '../../src/core/random.ts';
-import type { Forge } from './light-notary.ts';
+import type { Forge } from './light-crypto.ts';
 
 /** The data that a liar can use: everything. */
 export interface Overheard {
@@ -17,10 +17,10 @@ export interface Overheard {
 
 export interface LiarParts {
   readonly member: MemberIndex;
-  readonly motion: Motion;
+  readonly proposalFacts: ProposalFacts;
   readonly firstLeader: number;
   readonly random: Random;
-  readonly notary: Forge;
+  readonly forge: Forge;
   readonly overheard: () => Overheard;
 }
 
@@ -62,7 +62,7 @@ export class Liar {
     if (kind === 1) return this.#scheme();
     const count = this.#below(20) === 0 ? 40 : 1 + this.#below(4);
     return Array.from({ length: count }, () => {
-      const to = this.#below(this.#parts.motion.n);
+      const to = this.#below(this.#parts.proposalFacts.n);
       return { to, message: this.#make(to) };
     });
   }
@@ -81,7 +81,7 @@ export class Liar {
   }
 
   #some(): MemberIndex[] {
-    const all = Array.from({ length: this.#parts.motion.n }, (_, to) => to);
+    const all = Array.from({ length: this.#parts.proposalFacts.n }, (_, to) => to);
     return this.#below(2) === 0 ? all : all.filter(() => this.#below(2) === 0);
   }
 
@@ -112,7 +112,7 @@ export class Liar {
   }
 
   #leads(view: number): boolean {
-    return view > 0 && (this.#parts.firstLeader + view) % this.#parts.motion.n === this.#parts.member;
+    return view > 0 && (this.#parts.firstLeader + view) % this.#parts.proposalFacts.n === this.#parts.member;
   }
 
   /** Higher than in all its earlier statements. */
@@ -121,15 +121,15 @@ export class Liar {
   }
 
   #make(to: MemberIndex): ByzantineMessage {
-    const { motion, notary, member } = this.#parts;
+    const { proposalFacts, forge, member } = this.#parts;
     const kind = this.#below(20);
-    const { proposal } = motion;
-    if (kind < 3) return { type: 'ballot', ballot: notary.ballot(member, { proposal, voter: member, choices: this.#choices() }) };
+    const { proposal } = proposalFacts;
+    if (kind < 3) return { type: 'ballot', ballot: forge.ballot(member, { proposal, voter: member, choices: this.#choices() }) };
     // Forged: its voter did not sign it.
-    if (kind < 4) return { type: 'ballot', ballot: notary.ballot(member, { proposal, voter: to, choices: this.#choices() }) };
+    if (kind < 4) return { type: 'ballot', ballot: forge.ballot(member, { proposal, voter: to, choices: this.#choices() }) };
     if (kind < 5) {
-      const items = bitmapOf(motion.items, () => this.#below(2) === 0);
-      return { type: 'expiry', expiry: notary.expiry(member, { proposal, voter: member, items }) };
+      const items = bitmapOf(proposalFacts.items, () => this.#below(2) === 0);
+      return { type: 'expiry', expiry: forge.expiry(member, { proposal, voter: member, items }) };
     }
     if (kind < 8) return { type: 'witness', witness: this.#witness() };
     if (kind < 9) return { type: 'want', value: this.#pick(this.#values()) };
@@ -144,7 +144,7 @@ export class Liar {
   }
 
   #statement(statement: Statement): StatementMessage {
-    const { n } = this.#parts.motion;
+    const { n } = this.#parts.proposalFacts;
     const message: StatementMessage = {
       type: 'statement',
       statement,
@@ -203,33 +203,33 @@ export class Liar {
    * or expiries.
    */
   #witness(): Witness {
-    const { motion, notary, overheard, member } = this.#parts;
-    const { proposal } = motion;
+    const { proposalFacts, forge, overheard, member } = this.#parts;
+    const { proposal } = proposalFacts;
     const choices = this.#choices();
-    const own = notary.ballot(member, { proposal, voter: member, choices });
+    const own = forge.ballot(member, { proposal, voter: member, choices });
     const others = overheard().ballots.filter(({ ballot }) => ballot.voter !== member && this.#below(8) > 0);
     const kind = this.#below(8);
-    const forged = Array.from({ length: motion.n }, (_, voter) => notary.ballot(member, { proposal, voter, choices }));
+    const forged = Array.from({ length: proposalFacts.n }, (_, voter) => forge.ballot(member, { proposal, voter, choices }));
     const ballots = kind === 0 ? forged : kind === 1 ? forged.map(() => own) : [...others, own];
-    const items = bitmapOf(motion.items, () => true);
+    const items = bitmapOf(proposalFacts.items, () => true);
     const isForged = kind === 2 && this.#below(2) === 0;
-    const expiries = kind === 2 ? forged.map((_, at) => notary.expiry(member, { proposal, voter: isForged ? at : member, items })) : [];
-    const outcome = kind === 2 ? choices.map(() => expired) : (tallyOf(motion, ballots, []).conclusive ?? choices);
-    const witness = { proposal, value: notary.valueOf(proposal, outcome), outcome, ballots, expiries };
+    const expiries = kind === 2 ? forged.map((_, at) => forge.expiry(member, { proposal, voter: isForged ? at : member, items })) : [];
+    const outcome = kind === 2 ? choices.map(() => expired) : (tallyOf(proposalFacts, ballots, []).conclusive ?? choices);
+    const witness = { proposal, value: forge.valueOf(proposal, outcome), outcome, ballots, expiries };
     this.#witnesses = [...this.#witnesses.filter(({ value }) => value !== witness.value), witness].slice(-4);
     return witness;
   }
 
   #choices(): Uint8Array {
-    const { items, options } = this.#parts.motion;
+    const { items, options } = this.#parts.proposalFacts;
     return Uint8Array.from({ length: items }, () => (this.#below(8) === 0 ? abstain : this.#below(options)));
   }
 
   #values(): readonly [Value, ...Value[]] {
-    const { motion, notary } = this.#parts;
+    const { proposalFacts, forge } = this.#parts;
     const values = new Set(this.#witnesses.map(({ value }) => value));
     for (const statement of this.#honest()) for (const value of valuesOf(statement)) values.add(value);
-    return [notary.valueOf(motion.proposal, this.#choices()), ...values];
+    return [forge.valueOf(proposalFacts.proposal, this.#choices()), ...values];
   }
 
   #honest(): Statement[] {

@@ -1,30 +1,30 @@
-import type { Ballot, Expiry, Motion } from '../../src/byzantine/ballots/ballot.ts';
+import type { Ballot, Expiry, ProposalFacts } from '../../src/byzantine/ballots/ballot.ts';
 import { Engine } from '../../src/byzantine/engine.ts';
 import type { MemberIndex } from '../../src/byzantine/epoch.ts';
 import type { ByzantineMessage, OutgoingStatement } from '../../src/byzantine/messages.ts';
-import type { Memory, EngineReady } from '../../src/byzantine/ready.ts';
-import { emptyMemory } from '../../src/byzantine/ready.ts';
+import type { DurableVoteState, EngineReady } from '../../src/byzantine/ready.ts';
+import { emptyVoteState } from '../../src/byzantine/ready.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { EventQueue } from '../event-queue.ts';
-import type { LightNotary } from './light-notary.ts';
+import type { LightCrypto } from './light-crypto.ts';
 import type { Opinion } from './vote-plan.ts';
 
 /** The events that a process reports to its world. */
 export interface ProcessListener {
   send(process: MemberProcess, outgoing: OutgoingStatement): void;
-  saved(process: MemberProcess, before: Memory | undefined, after: Memory): void;
+  saved(process: MemberProcess, before: DurableVoteState | undefined, after: DurableVoteState): void;
   ready(process: MemberProcess, ready: EngineReady): void;
 }
 
 export interface ProcessParts {
   readonly index: number;
   readonly member: MemberIndex;
-  readonly motion: Motion;
+  readonly proposalFacts: ProposalFacts;
   readonly timeoutMs: number;
   readonly opinion: Opinion | undefined;
   readonly queue: EventQueue;
   readonly random: Random;
-  readonly notary: LightNotary;
+  readonly voteCrypto: LightCrypto;
   readonly listener: ProcessListener;
 }
 
@@ -39,10 +39,10 @@ export class MemberProcess {
   readonly member: MemberIndex;
   readonly #parts: ProcessParts;
   #engine: Engine | undefined;
-  #disk: Memory | undefined;
-  readonly #older: Memory[] = [];
+  #disk: DurableVoteState | undefined;
+  readonly #older: DurableVoteState[] = [];
   #boot = 0;
-  #writing: Memory | undefined;
+  #writing: DurableVoteState | undefined;
   #hasDecided = false;
   #wakesAtMs = Number.POSITIVE_INFINITY;
 
@@ -56,7 +56,7 @@ export class MemberProcess {
     return this.#engine;
   }
 
-  get disk(): Memory | undefined {
+  get disk(): DurableVoteState | undefined {
     return this.#disk;
   }
 
@@ -75,10 +75,10 @@ export class MemberProcess {
 
   start(): void {
     if (this.#engine !== undefined) return;
-    const { motion, member: self, notary, timeoutMs, opinion, queue } = this.#parts;
+    const { proposalFacts, member: self, voteCrypto, timeoutMs, opinion, queue } = this.#parts;
     const boot = ++this.#boot;
-    const memory = boot === 1 ? undefined : (this.#disk ?? emptyMemory(boot));
-    const options = { motion, self, boot, notary, timeoutMs, viewMs: () => firstViewMs };
+    const memory = boot === 1 ? undefined : (this.#disk ?? emptyVoteState(boot));
+    const options = { proposalFacts, self, boot, voteCrypto, timeoutMs, viewMs: () => firstViewMs };
     this.#engine = new Engine(memory === undefined ? options : { ...options, memory }, this.#nowMs);
     if (opinion !== undefined) {
       const engine = this.#engine;
@@ -127,8 +127,8 @@ export class MemberProcess {
   }
 
   #carryOut(engine: Engine, ready: EngineReady): void {
-    const { notary, random, queue, listener } = this.#parts;
-    for (const unsigned of ready.toSign) engine.signed(this.#sign(unsigned, notary), this.#nowMs);
+    const { voteCrypto, random, queue, listener } = this.#parts;
+    for (const unsigned of ready.toSign) engine.signed(this.#sign(unsigned, voteCrypto), this.#nowMs);
     listener.ready(this, ready);
     if (ready.decided !== undefined) this.#hasDecided = true;
     if (ready.save === undefined) return this.#send(ready);
@@ -143,14 +143,14 @@ export class MemberProcess {
     });
   }
 
-  #written(save: Memory): void {
+  #written(save: DurableVoteState): void {
     this.#parts.listener.saved(this, this.#disk, save);
     if (this.#disk !== undefined) this.#older.push(this.#disk);
     this.#disk = save;
   }
 
-  #sign(unsigned: Ballot | Expiry, notary: LightNotary): ReturnType<LightNotary['ballot']> | ReturnType<LightNotary['expiry']> {
-    return 'choices' in unsigned ? notary.ballot(this.member, unsigned) : notary.expiry(this.member, unsigned);
+  #sign(unsigned: Ballot | Expiry, voteCrypto: LightCrypto): ReturnType<LightCrypto['ballot']> | ReturnType<LightCrypto['expiry']> {
+    return 'choices' in unsigned ? voteCrypto.ballot(this.member, unsigned) : voteCrypto.expiry(this.member, unsigned);
   }
 
   #send(ready: EngineReady): void {

@@ -2,7 +2,7 @@ import type { Certificate, Trust } from '../../src/byzantine/certificates/certif
 import type { MemberIndex } from '../../src/byzantine/epoch.ts';
 import type { Evidence } from '../../src/byzantine/evidence.ts';
 import type { ByzantineMessage } from '../../src/byzantine/messages.ts';
-import type { Memory } from '../../src/byzantine/ready.ts';
+import type { DurableVoteState } from '../../src/byzantine/ready.ts';
 import type { Outcome, Value, Witness } from '../../src/byzantine/ballots/witness.ts';
 import { Agreement, SoundCertificate } from './invariants/decisions.ts';
 import { voteInvariants } from './invariants/all.ts';
@@ -24,11 +24,11 @@ export class VoteChecks {
     return this.#agreement.outcome;
   }
 
-  saved(member: MemberIndex, before: Memory | undefined, after: Memory): void {
+  saved(member: MemberIndex, before: DurableVoteState | undefined, after: DurableVoteState): void {
     for (const invariant of this.#all) invariant.onSaved?.(member, before, after);
   }
 
-  sent(member: MemberIndex, disk: Memory | undefined, message: ByzantineMessage): void {
+  sent(member: MemberIndex, disk: DurableVoteState | undefined, message: ByzantineMessage): void {
     for (const invariant of this.#all) invariant.onSent?.(member, disk, message);
   }
 

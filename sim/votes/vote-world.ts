@@ -1,7 +1,7 @@
-import type { Motion, SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
+import type { ProposalFacts, SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
 import type { MemberIndex } from '../../src/byzantine/epoch.ts';
 import type { OutgoingStatement } from '../../src/byzantine/messages.ts';
-import type { Memory, EngineReady } from '../../src/byzantine/ready.ts';
+import type { DurableVoteState, EngineReady } from '../../src/byzantine/ready.ts';
 import type { Outcome } from '../../src/byzantine/ballots/witness.ts';
 import type { Random } from '../../src/core/random.ts';
 import { EventQueue } from '../event-queue.ts';
@@ -10,7 +10,7 @@ import type { Overheard } from './liar.ts';
 import { Liar } from './liar.ts';
 import type { ProcessListener } from './member-process.ts';
 import { MemberProcess } from './member-process.ts';
-import { proposalNumber, LightNotary } from './light-notary.ts';
+import { proposalNumber, LightCrypto } from './light-crypto.ts';
 import { VoteChecks } from './vote-checks.ts';
 import type { VotePlan } from './vote-plan.ts';
 import { membersOf } from './vote-plan.ts';
@@ -34,8 +34,8 @@ export class VoteWorld implements ProcessListener {
   readonly counts: VoteCounts = { messages: 0, lost: 0, crashes: 0, writes: 0, evidence: 0 };
   readonly #plan: VotePlan;
   readonly #random: Random;
-  readonly #motion: Motion;
-  readonly #notary = new LightNotary();
+  readonly #proposalFacts: ProposalFacts;
+  readonly #voteCrypto = new LightCrypto();
   readonly #processes: readonly MemberProcess[];
   readonly #liars = new Map<MemberIndex, Liar>();
   readonly #ballots = new Set<SignedBallot>();
@@ -47,16 +47,26 @@ export class VoteWorld implements ProcessListener {
     this.#random = random;
     this.trace = new Trace(() => this.queue.nowUs, { onLine });
     const { n, items, options, minSupport, firstLeader, timeoutMs, opinions } = plan;
-    this.#motion = { proposal: proposalNumber(firstLeader), n, items, options, minSupport };
+    this.#proposalFacts = { proposal: proposalNumber(firstLeader), n, items, options, minSupport };
     const liars = [...plan.lies.keys()].filter((member) => plan.lies[member] !== undefined);
-    this.#checks = new VoteChecks({ motion: this.#motion, notary: this.#notary, liars: new Set(liars) });
+    this.#checks = new VoteChecks({ proposalFacts: this.#proposalFacts, voteCrypto: this.#voteCrypto, liars: new Set(liars) });
     this.#reach = plan.rounds[0]?.reach ?? plan.calmReach;
-    const parts = { motion: this.#motion, timeoutMs, queue: this.queue, random, notary: this.#notary, listener: this };
+    const parts = {
+      proposalFacts: this.#proposalFacts,
+      timeoutMs,
+      queue: this.queue,
+      random,
+      voteCrypto: this.#voteCrypto,
+      listener: this,
+    };
     this.#processes = membersOf(plan.lies).map((member, index) => new MemberProcess({ ...parts, index, member, opinion: opinions[index] }));
     for (const [member, lie] of plan.lies.entries()) {
       if (lie !== 'liar') continue;
       const overheard = (): Overheard => this.#overheard();
-      this.#liars.set(member, new Liar({ member, motion: this.#motion, firstLeader, random, notary: this.#notary, overheard }));
+      this.#liars.set(
+        member,
+        new Liar({ member, proposalFacts: this.#proposalFacts, firstLeader, random, forge: this.#voteCrypto, overheard }),
+      );
     }
   }
 
@@ -108,7 +118,7 @@ export class VoteWorld implements ProcessListener {
     for (const one of twisted) this.#carry(process.index, one);
   }
 
-  saved(process: MemberProcess, before: Memory | undefined, after: Memory): void {
+  saved(process: MemberProcess, before: DurableVoteState | undefined, after: DurableVoteState): void {
     this.counts.writes++;
     this.trace.event('save', process.index, after.statement.revision, after.statement.view);
     if (this.#plan.lies[process.member] === undefined) this.#checks.saved(process.member, before, after);

@@ -25,7 +25,7 @@ export interface WorkChanges {
 export const strategiesToTry: readonly StrategyName[] = strategyNames;
 
 /** A leader looks for work that has become possible once per heartbeat. */
-const patrolMs = 100;
+const maintenanceMs = 100;
 /** A replay goes on for as long as its log lasted, and at least this long, to finish the tasks that are left. */
 const leastOvertimeMs = 3_600_000;
 
@@ -50,8 +50,8 @@ export class WorkReplay {
   readonly #resting = new Map<AgentId, number>();
   readonly #used = new Map<TaskId, number>();
   readonly #open = new Set<TaskId>();
-  /** Only the newest patrol is kept. */
-  #patrols = 0;
+  /** Only the newest timer of maintenance is kept. */
+  #maintenanceRuns = 0;
   #changedTs = 0;
 
   constructor(work: RecordedWork, model: WorkModel, changes: WorkChanges) {
@@ -74,23 +74,23 @@ export class WorkReplay {
     if (ts === Infinity) return;
     this.#queue.after(Math.max(0, Math.round(ts - this.#work.fromTs) * 1000 - this.#queue.nowUs), () => {
       job();
-      this.#patrolAfter(0);
+      this.#maintainAfter(0);
     });
   }
 
-  #patrolAfter(ms: number): void {
-    const patrol = ++this.#patrols;
-    this.#queue.after(ms * 1000, () => patrol === this.#patrols && this.#patrol());
+  #maintainAfter(ms: number): void {
+    const maintain = ++this.#maintenanceRuns;
+    this.#queue.after(ms * 1000, () => maintain === this.#maintenanceRuns && this.#maintain());
   }
 
-  #patrol(): void {
+  #maintain(): void {
     const { state } = this.#leader;
     const ts = this.#ts;
     if ((state.nextDueTs() ?? Infinity) <= ts) this.#apply({ op: 'Tick' });
     while (hasWork(state) && this.#assign());
-    // The longer nothing has changed, the rarer the patrols: a task may wait for days.
-    const pauseMs = Math.max(patrolMs, Math.round((ts - this.#changedTs) / 20));
-    this.#patrolAfter(Math.max(1, Math.min(pauseMs, (state.nextDueTs() ?? Infinity) - ts)));
+    // The longer nothing has changed, the rarer the maintenance: a task may wait for days.
+    const pauseMs = Math.max(maintenanceMs, Math.round((ts - this.#changedTs) / 20));
+    this.#maintainAfter(Math.max(1, Math.min(pauseMs, (state.nextDueTs() ?? Infinity) - ts)));
   }
 
   /** One round of the scheduler. True if it has assigned a task. */

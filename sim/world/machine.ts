@@ -4,11 +4,11 @@ import type { NodeId } from '../../src/core/ids.ts';
 import type { PartitionState } from '../../src/partition/partition-state.ts';
 import type { Position } from '../../src/raft/messages.ts';
 import { isCertainLoss } from '../../src/raft/rejoin-state.ts';
-import type { Guard } from '../../src/replica/guarded/guard.ts';
+import type { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { runRoutine } from '../../src/storage/routine.ts';
 import { nextBoot } from '../../src/storage/start-files.ts';
-import type { Voting } from '../../src/voting/votes.ts';
+import type { Voting } from '../../src/voting/voting.ts';
 import type { NodeApi } from '../clients/people.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Observer } from '../invariants/observer.ts';
@@ -48,7 +48,7 @@ export interface MachineWorld {
   drawWriteUs(bytes: number): number;
   drawSnapshotUs(): number;
   /** Returns the guard that verifies certificates for the node; a new one for each start. */
-  guardOf(id: NodeId): Guard;
+  guardOf(id: NodeId): CertificateGuard;
   approvalOf(id: NodeId, action: GuardedAction, mayAsk: boolean): string | undefined;
   /** Called when the running event concerns this node. */
   onTouched(index: number): void;

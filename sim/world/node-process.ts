@@ -8,12 +8,12 @@ import type { LogFields, Logger } from '../../src/core/logger.ts';
 import { type HistoryLimits, usualHistoryLimits } from '../../src/history/limits.ts';
 import type { Assembly } from '../../src/node/assembly.ts';
 import type { AssemblyOptions, AssemblyPorts } from '../../src/node/assembly-ports.ts';
-import { Shortage } from '../../src/node/disk/shortage.ts';
+import { ResourceMonitor } from '../../src/node/disk/resource-monitor.ts';
 import type { FoundingTerms } from '../../src/node/members/founding-gate.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Configuration } from '../../src/raft/messages.ts';
 import type { NodeKeys } from '../../src/replica/audit/log-head.ts';
-import type { Guard } from '../../src/replica/guarded/guard.ts';
+import type { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
 import { type ReplicaOptions } from '../../src/replica/replica-options.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import type { SmallFiles, Start } from '../../src/storage/start-files.ts';
@@ -109,7 +109,7 @@ export interface ProcessParts
   readonly settings: NodeSettings;
   readonly clock: Clock;
   readonly files: SmallFiles;
-  readonly guard: Guard;
+  readonly guard: CertificateGuard;
   readonly trace: Trace;
   /** Undefined for a node that the invariants don't apply to. */
   readonly observer: Observer | undefined;
@@ -207,7 +207,7 @@ export class NodeProcess {
   readonly clock: Clock;
   readonly lastBoot: number;
   /** Only a fault fills its disk, and nothing its memory. */
-  readonly space: Shortage = new Shortage({
+  readonly space: ResourceMonitor = new ResourceMonitor({
     name: 'this node',
     snapshotBytes: () => 0,
     heap: () => ({ freeBytes: Infinity, neededBytes: 0 }),

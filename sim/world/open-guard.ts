@@ -2,7 +2,7 @@ import type { EpochRules } from '../../src/byzantine/certificates/epoch-chain.ts
 import type { Member } from '../../src/byzantine/epoch.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
-import { Guard } from '../../src/replica/guarded/guard.ts';
+import { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
 
 const keyOf = (node: NodeId): Uint8Array => nodeHashes.sha256(new TextEncoder().encode(node));
 
@@ -11,7 +11,7 @@ const rules: EpochRules = { hashes: nodeHashes, verify: () => false, keyOf, guar
 /**
  * The guard of a cluster whose members change without certificates. Its keys are only names, and `simulatedKeys` signs.
  */
-export function openGuard(founders: readonly NodeId[]): Guard {
+export function openGuard(founders: readonly NodeId[]): CertificateGuard {
   const members = founders.toSorted().map((nodeId): Member => ({ nodeId, ed25519PublicKey: keyOf(nodeId) }));
-  return new Guard({ rules, founding: { cluster: 'simulated', epoch: 0, members, previous: undefined, kindsVersion: 1 } });
+  return new CertificateGuard({ rules, founding: { cluster: 'simulated', epoch: 0, members, previous: undefined, kindsVersion: 1 } });
 }

@@ -6,7 +6,7 @@ import { defined } from '../../src/core/assert.ts';
 import { concatBytes, equalBytes } from '../../src/core/bytes.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
-import type { Voting } from '../../src/voting/votes.ts';
+import type { Voting } from '../../src/voting/voting.ts';
 import type { VoteKeys } from '../attacks/protocols.ts';
 import { fingerprint } from '../invariants/agreed-log.ts';
 

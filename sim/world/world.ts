@@ -2,7 +2,7 @@ import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import type { ResultChecker } from '../../src/node/work/result-gate.ts';
-import type { Guard } from '../../src/replica/guarded/guard.ts';
+import type { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
 import type { Liar } from '../attacks/liar.ts';
 import { StepsHold } from '../invariants/steps/all.ts';
 import { Attackers, type AttackKind } from './attackers.ts';
@@ -60,7 +60,7 @@ export interface WorldOptions extends Listeners {
   /** Ids of the nodes; by default n1, n2 and so on. */
   readonly ids?: readonly NodeId[];
   /** Returns the guard by which a node verifies certificates; a new one for each start. By default none are needed. */
-  readonly guardOf?: (id: NodeId, lies: () => boolean) => Guard;
+  readonly guardOf?: (id: NodeId, lies: () => boolean) => CertificateGuard;
   /** Gives the nodes votes with real signatures, also without deciders. */
   readonly signaturesOf?: (id: NodeId) => NodeSettings['signatures'];
   /** Returns the certificate for an action that a leader wants to take by itself, if the nodes hold no votes. */
@@ -488,7 +488,7 @@ export class World implements MachineWorld {
     return snapshotMs === 0 || this.#diskRandom.below(2) === 0 ? 0 : this.#diskRandom.below(1000 * snapshotMs);
   }
 
-  guardOf(id: NodeId): Guard {
+  guardOf(id: NodeId): CertificateGuard {
     const { guardOf, plan } = this.#options;
     return guardOf?.(id, () => this.lying.has(id)) ?? openGuard(this.machines.slice(0, plan.founders).map((machine) => machine.id));
   }

@@ -2,7 +2,7 @@ import type * as z from 'zod';
 import type { stepsAnswer } from '../contract/answers/steps.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { stepLimits } from '../core/steps.ts';
-import type { LargeValue } from '../intake/stream-room.ts';
+import type { LargeValue } from '../intake/stream-limits.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import type { Holding } from '../state/holding.ts';
 import { type Logbook, stepLength } from '../tasks/logbook.ts';

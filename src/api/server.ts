@@ -30,7 +30,7 @@ import { byVoter, upgradeKeysByVoter, voterFetch } from './votes/by-voter.ts';
 import { Access, type AccessRules, anyone, bearerOf, type Caller, rightsOf } from './callers.ts';
 import { serveDashboard } from './dashboard.ts';
 import type { Chaos } from './faults.ts';
-import { FirstAnswers } from './repeats/first-answers.ts';
+import { IdempotencyCache } from './repeats/idempotency-cache.ts';
 import { headerFlaw } from './port/header-flaw.ts';
 import { openApi } from './openapi.ts';
 import { type BrowserGuard, browserGuard, type BrowserRules, mayBeEmbedded, notEmbedded } from './port/access.ts';
@@ -244,7 +244,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   const guard = browserGuard(rules);
   const app = newApp(guard, tls);
   const open = new OpenRequests();
-  const firstAnswers = new FirstAnswers();
+  const idempotencyCache = new IdempotencyCache();
   const callers = new WeakMap<FastifyRequest, Caller>();
   const clientOf = (request: FastifyRequest): string => callers.get(request)?.id ?? sourceOf(request.ip);
   // A client's lists delay neither other clients nor its own heartbeats.
@@ -270,7 +270,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
         const client = clientOf(request);
         const caller = callers.get(request) ?? anyone;
         open.keep(client, reply, parsedBytes.get(request) ?? 0);
-        return serve(each, request, reply, { node, open, turn: () => turn(request), client, firstAnswers, caller, fetch });
+        return serve(each, request, reply, { node, open, turn: () => turn(request), client, idempotencyCache, caller, fetch });
       },
     });
   }
@@ -404,7 +404,7 @@ interface Served {
   readonly turn: () => Promise<void>;
   /** Whose room the request takes. */
   readonly client: string;
-  readonly firstAnswers: FirstAnswers;
+  readonly idempotencyCache: IdempotencyCache;
   readonly caller: Caller;
   readonly fetch: Fetch;
 }
@@ -439,7 +439,7 @@ async function serve(
   each: Route,
   request: FastifyRequest,
   reply: FastifyReply,
-  { node, open, turn, client, firstAnswers, caller, fetch }: Served,
+  { node, open, turn, client, idempotencyCache, caller, fetch }: Served,
 ): Promise<unknown> {
   const signal = open.signalOf(reply.raw, each.isWait);
   if (awaitsFloor(node, each.path)) await reachFloor(node, signal);
@@ -471,7 +471,7 @@ async function serve(
   // The token was admitted with the headers, and the body may have come much later.
   check();
   const isKept = each.method === 'POST' && key !== undefined && each.isStream !== true;
-  const answer = isKept ? await firstAnswers.give(asked, handle, signal, turn) : await handle();
+  const answer = isKept ? await idempotencyCache.give(asked, handle, signal, turn) : await handle();
   const { onEnded } = answer;
   // The token may have been revoked while the request waited. An answer to a write says what has happened.
   const refused = each.isWait && answer.body !== undefined ? refusal() : undefined;
@@ -481,7 +481,7 @@ async function serve(
   }
   if (onEnded !== undefined)
     whenEnded(reply.raw, onEnded, (sent) => {
-      if (sent !== 'all') firstAnswers.forget(asked);
+      if (sent !== 'all') idempotencyCache.forget(asked);
       onEnded(sent);
     });
   if (answer.body === undefined) return reply;

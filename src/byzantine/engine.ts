@@ -7,7 +7,7 @@ import {
   isBallotFor,
   isBitmap,
   isWithin,
-  type Motion,
+  type ProposalFacts,
   type SignedBallot,
   type SignedExpiry,
 } from './ballots/ballot.ts';
@@ -19,11 +19,11 @@ import type { ByzantineMessage, OutgoingStatement, StatementMessage } from './me
 import type { Peer } from './peers.ts';
 import { VotePeers } from './peers.ts';
 import { faultTolerance } from './quorum.ts';
-import type { Memory, EngineReady } from './ready.ts';
+import type { DurableVoteState, EngineReady } from './ready.ts';
 import type { Statement } from './agreement/statement.ts';
 import { contradictionIn, firstStatement, isNewer, regressionOf, valuesOf } from './agreement/statement.ts';
 import { ViewTimers } from './agreement/timers.ts';
-import type { Notary, Value, Witness } from './ballots/witness.ts';
+import type { VoteCrypto, Value, Witness } from './ballots/witness.ts';
 import { Witnesses } from './agreement/witnesses.ts';
 
 /**
@@ -33,20 +33,20 @@ import { Witnesses } from './agreement/witnesses.ts';
 const reminderShare = 2 / 3;
 
 export interface EngineOptions {
-  readonly motion: Motion;
+  readonly proposalFacts: ProposalFacts;
   readonly self: MemberIndex;
   /** The node's count of its starts, from 1. It is durable. */
   readonly boot: number;
-  readonly notary: Notary;
+  readonly voteCrypto: VoteCrypto;
   /** How long this member waits for ballots. After a restart it is the time that is left. */
   readonly timeoutMs: number;
   /** The timeout of view 0: at least 150 ms, and 9 times the p99 of the time to save and deliver a message. */
   readonly viewMs: () => number;
   /**
-   * The state saved before a restart, or `emptyMemory` if only the proposal is known. If given, the engine asks the
+   * The state saved before a restart, or `emptyVoteState` if only the proposal is known. If given, the engine asks the
    * other members for their statements.
    */
-  readonly memory?: Memory;
+  readonly memory?: DurableVoteState;
 }
 
 /**
@@ -60,7 +60,7 @@ export interface EngineOptions {
  * Times are in milliseconds of a monotonic clock.
  */
 export class Engine {
-  readonly #motion: Motion;
+  readonly #proposalFacts: ProposalFacts;
   readonly #self: MemberIndex;
   readonly #box: BallotBox;
   readonly #witnesses: Witnesses;
@@ -84,12 +84,12 @@ export class Engine {
   #hasReported = false;
   #hasStopped = false;
 
-  constructor({ motion, self, boot, notary, timeoutMs, viewMs, memory }: EngineOptions, nowMs: number) {
-    const { n, proposal } = motion;
-    this.#motion = motion;
+  constructor({ proposalFacts, self, boot, voteCrypto, timeoutMs, viewMs, memory }: EngineOptions, nowMs: number) {
+    const { n, proposal } = proposalFacts;
+    this.#proposalFacts = proposalFacts;
     this.#self = self;
-    this.#box = new BallotBox(motion, notary);
-    this.#witnesses = new Witnesses(motion, notary, this.#box, memory?.witnesses ?? []);
+    this.#box = new BallotBox(proposalFacts, voteCrypto);
+    this.#witnesses = new Witnesses(proposalFacts, voteCrypto, this.#box, memory?.witnesses ?? []);
     this.#said = { ...(memory?.statement ?? firstStatement(boot)), boot };
     const firstLeader = Number.parseInt(proposal.slice(0, 8), 16);
     this.#agreement = new Agreement({ n, self, firstLeader, statement: this.#said, candidates: this.#witnesses });
@@ -116,7 +116,7 @@ export class Engine {
 
   /** The known ballots, by member index; undefined where there is none. */
   get ballots(): readonly (Ballot | undefined)[] {
-    return Array.from({ length: this.#motion.n }, (_, voter) => this.#box.ballotOf(voter)?.ballot);
+    return Array.from({ length: this.#proposalFacts.n }, (_, voter) => this.#box.ballotOf(voter)?.ballot);
   }
 
   /** The time at which `tick` next has work; infinity if it has none. */
@@ -138,8 +138,8 @@ export class Engine {
    * own time.
    */
   cast(choices: Uint8Array, nowMs: number): boolean {
-    const ballot: Ballot = { proposal: this.#motion.proposal, voter: this.#self, choices };
-    if (this.#hasCast || this.leftMs(nowMs) === 0 || !isBallotFor(this.#motion, ballot)) return false;
+    const ballot: Ballot = { proposal: this.#proposalFacts.proposal, voter: this.#self, choices };
+    if (this.#hasCast || this.leftMs(nowMs) === 0 || !isBallotFor(this.#proposalFacts, ballot)) return false;
     this.#hasCast = true;
     this.#toSign.push(ballot);
     return true;
@@ -212,7 +212,7 @@ export class Engine {
     return { toSign, save, messages, decided, evidence, breach };
   }
 
-  #resume({ ballot, expiry }: Memory, nowMs: number): void {
+  #resume({ ballot, expiry }: DurableVoteState, nowMs: number): void {
     this.#ballot = ballot;
     this.#expiry = expiry;
     this.#expiring = expiry?.expiry.items;
@@ -223,7 +223,7 @@ export class Engine {
     for (const [, peer] of this.#peers) peer.hurry(nowMs);
   }
 
-  #memory(): Memory {
+  #memory(): DurableVoteState {
     return { statement: this.statement, ballot: this.#ballot, expiry: this.#expiry, witnesses: this.#witnesses.kept };
   }
 
@@ -275,7 +275,7 @@ export class Engine {
    */
   #takeStatement(from: MemberIndex, peer: Peer, message: StatementMessage, nowMs: number): BallotVerdict {
     const { statement, ballots, expiries, asks } = message;
-    if (!isBitmap(ballots, this.#motion.n) || !isBitmap(expiries, this.#motion.n)) return rejected('malformed bitmap');
+    if (!isBitmap(ballots, this.#proposalFacts.n) || !isBitmap(expiries, this.#proposalFacts.n)) return rejected('malformed bitmap');
     const why = contradictionIn(statement, this.#agreement.leaderOf(statement.view) === from);
     if (why !== undefined) return rejected(`malformed statement: ${why}`);
     const before = this.#agreement.statementOf(from);
@@ -288,7 +288,7 @@ export class Engine {
     const lie = before && !peer.hasLied ? regressionOf(before, statement) : undefined;
     if (before !== undefined && lie !== undefined) {
       peer.hasLied = true;
-      const { proposal } = this.#motion;
+      const { proposal } = this.#proposalFacts;
       this.#evidence.push({ kind: 'equivocation_mac', proposal, member: from, before, after: statement, why: lie });
     }
     this.#agreement.receive(from, statement);
@@ -316,7 +316,7 @@ export class Engine {
     this.#timers.follow(now, nowMs);
     // Among more than F expiries one is honest. So a member that learns of the vote late gets no new time for its
     // ballot.
-    if (this.#box.expiryCount > faultTolerance(this.#motion.n)) this.#isOver = true;
+    if (this.#box.expiryCount > faultTolerance(this.#proposalFacts.n)) this.#isOver = true;
     if (this.#isOver) this.#expire();
     this.#askForWitness(nowMs);
   }
@@ -363,7 +363,7 @@ export class Engine {
     const offered = current[0] === undefined ? this.#agreement.proposal : undefined;
     if (isMissing(offered)) return offered;
     const leads = proposed === undefined && this.#agreement.leaderOf(view) === this.#self;
-    const wished = leads ? this.#agreement.wishes().find(isMissing) : undefined;
+    const wished = leads ? this.#agreement.safeValues().find(isMissing) : undefined;
     if (wished !== undefined) return wished;
     // This member voted for these values in phase 3 because a quorum did in phase 2, so it may lack their witnesses. It
     // fetches them, because a later leader may have to propose one of these values again.
@@ -375,7 +375,7 @@ export class Engine {
    * more items may be open: then it signs a larger expiry.
    */
   #expire(): void {
-    const { proposal, items } = this.#motion;
+    const { proposal, items } = this.#proposalFacts;
     const open = this.#box.openItems;
     const before = this.#expiring;
     const hasNews = open !== undefined && (before === undefined || (this.#box.afterExpiry === undefined && !isWithin(open, before)));
@@ -427,7 +427,7 @@ export class Engine {
   #lackedBy(member: MemberIndex, peer: Peer): ByzantineMessage[] {
     const isSilent = this.#agreement.statementOf(member) === undefined;
     const lacked: ByzantineMessage[] = [];
-    for (let voter = 0; voter < this.#motion.n; voter++) {
+    for (let voter = 0; voter < this.#proposalFacts.n; voter++) {
       if (isSilent && voter !== this.#self) continue;
       const ballot = peer.hasBallotOf(voter) ? undefined : this.#box.ballotOf(voter);
       const expiry = peer.hasExpiryOf(voter) ? undefined : this.#box.expiryOf(voter);

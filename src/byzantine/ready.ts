@@ -6,7 +6,7 @@ import { firstStatement } from './agreement/statement.ts';
 import type { Value, Witness } from './ballots/witness.ts';
 
 /** The state of a vote that a member must keep on disk. A member that lost it must not vote again in this epoch. */
-export interface Memory {
+export interface DurableVoteState {
   readonly statement: Statement;
   readonly ballot: SignedBallot | undefined;
   readonly expiry: SignedExpiry | undefined;
@@ -18,7 +18,7 @@ export interface Memory {
 }
 
 /** The memory of a member that knows the proposal but has not taken part in the vote yet. */
-export const emptyMemory = (boot: number): Memory => ({
+export const emptyVoteState = (boot: number): DurableVoteState => ({
   statement: firstStatement(boot),
   ballot: undefined,
   expiry: undefined,
@@ -33,7 +33,7 @@ export const emptyMemory = (boot: number): Memory => ({
 export interface EngineReady {
   readonly toSign: readonly (Ballot | Expiry)[];
   /** The complete memory, if it changed. */
-  readonly save: Memory | undefined;
+  readonly save: DurableVoteState | undefined;
   /** Send these only once `save` is durable, so that a restart can't contradict them. */
   readonly messages: readonly OutgoingStatement[];
   /**

@@ -25,8 +25,8 @@ import { voteCalls } from './calls/votes.ts';
 import { clientAccessOf } from './contexts/client-access.ts';
 import { checkOptions, withKnownOptions } from './known-options.ts';
 import { ClientCells } from './link/cells.ts';
-import { Farewells } from './link/farewells.ts';
-import { Http } from './link/http.ts';
+import { ClosingCommands } from './link/closing-commands.ts';
+import { ClusterHttp } from './link/http.ts';
 import { directoryFor } from './link/voter-directory.ts';
 import { type HeldLock, holdLock, type LockOptions } from './calls/hold-lock.ts';
 import { realSurroundings, secureSurroundings, type Surroundings } from './surroundings.ts';
@@ -80,7 +80,7 @@ export class QuorateClient {
   /** @internal The heartbeats of the client's workers. */
   readonly beats: Beats;
   /** @internal What the client still sends once it is closed. */
-  readonly farewells: Farewells;
+  readonly closingCommands: ClosingCommands;
   /** @internal For `quorate lock`. */
   readonly tickets: ReturnType<typeof ticketCalls>;
   /** @internal The steps of their handlers. */
@@ -105,9 +105,10 @@ export class QuorateClient {
     this.timeoutMs = timeoutMs;
     this.surroundings = surroundings;
     this.#cells = new ClientCells({ ...link, voters });
-    this.farewells = new Farewells(() => new ClientCells({ ...link, endpoints: this.#cells.endpoints, signal: undefined }));
-    const via = new Requester(this.#cells, surroundings, timeoutMs, this.closed, this.farewells);
-    const oneEach = (): Http[] => (voters?.nodes.endpoints ?? endpoints).map((endpoint) => new Http({ ...link, endpoints: [endpoint] }));
+    this.closingCommands = new ClosingCommands(() => new ClientCells({ ...link, endpoints: this.#cells.endpoints, signal: undefined }));
+    const via = new Requester(this.#cells, surroundings, timeoutMs, this.closed, this.closingCommands);
+    const oneEach = (): ClusterHttp[] =>
+      (voters?.nodes.endpoints ?? endpoints).map((endpoint) => new ClusterHttp({ ...link, endpoints: [endpoint] }));
     this.#via = via;
     this.beats = new Beats(surroundings, (kind, args, options) => via.request(kind, args, options));
 
@@ -202,6 +203,6 @@ export class QuorateClient {
     this.close();
     // Waiters for locks end in this turn.
     await afterSending(this.surroundings);
-    await this.farewells.untilSent();
+    await this.closingCommands.untilSent();
   }
 }

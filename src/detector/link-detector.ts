@@ -2,7 +2,7 @@ import { empty } from '../core/empty.ts';
 import type { NodeId } from '../core/ids.ts';
 import { type Random, sample } from '../core/random.ts';
 import type { Detector, DetectorReady, LinkChange, Loss } from './detector.ts';
-import { Errands } from './errands.ts';
+import { IndirectProbes } from './indirect-probes.ts';
 import { type Judge, type LinkEvidence, type LinkState, LinkWatch } from './link-watch.ts';
 import { LocalHealth } from './local-health.ts';
 import type { DetectorMessage, OutgoingProbe } from './messages.ts';
@@ -33,7 +33,7 @@ export class LinkDetector implements Detector {
   readonly #options: LinkDetectorOptions;
   readonly #health: LocalHealth;
   readonly #watches = new Map<NodeId, LinkWatch>();
-  readonly #errands = new Errands();
+  readonly #probesForOthers = new IndirectProbes();
   /** Own indirect probes without an answer yet, the oldest first. At most three for each peer and loss of its link. */
   readonly #asked = new Map<number, { readonly peer: NodeId; readonly via: NodeId; readonly askedMs: number }>();
   /** Peers with a lost link that other nodes have reached. */
@@ -91,7 +91,7 @@ export class LinkDetector implements Detector {
   tick(nowMs: number, missedBy: (peer: NodeId) => readonly NodeId[] = () => []): void {
     const mayJudge = this.#health.tick(nowMs);
     const listenedMs = this.#health.listenedMs(nowMs);
-    for (const { asker, nonce } of this.#errands.takeOld(listenedMs - this.#options.heartbeatMs))
+    for (const { asker, nonce } of this.#probesForOthers.takeOld(listenedMs - this.#options.heartbeatMs))
       this.#messages.push({ to: asker, message: { type: 'Nack', nonce, updates: [] } });
     this.#missAnswers(listenedMs);
     if (!mayJudge) return;
@@ -110,15 +110,16 @@ export class LinkDetector implements Detector {
         this.#messages.push({ to: from, message: { type: 'Ack', nonce: message.nonce, updates: [] } });
         return;
       case 'ProbeRequest': {
-        if (!this.#watches.has(message.target) || !this.#errands.admits(from, message.target, nowMs)) return;
+        if (!this.#watches.has(message.target) || !this.#probesForOthers.admits(from, message.target, nowMs)) return;
         const nonce = this.#nextNonce();
-        this.#errands.add(nonce, { asker: from, nonce: message.nonce, askedMs: listenedMs });
+        this.#probesForOthers.add(nonce, { asker: from, nonce: message.nonce, askedMs: listenedMs });
         this.#messages.push({ to: message.target, message: { type: 'Probe', nonce, updates: [] } });
         return;
       }
       case 'Ack': {
-        const errand = this.#errands.take(message.nonce);
-        if (errand !== undefined) this.#messages.push({ to: errand.asker, message: { type: 'Ack', nonce: errand.nonce, updates: [] } });
+        const probeForOther = this.#probesForOthers.take(message.nonce);
+        if (probeForOther !== undefined)
+          this.#messages.push({ to: probeForOther.asker, message: { type: 'Ack', nonce: probeForOther.nonce, updates: [] } });
         const asked = this.#asked.get(message.nonce);
         this.#asked.delete(message.nonce);
         if (asked !== undefined) this.#reached.add(asked.peer);

@@ -1,7 +1,7 @@
 import type { NodeId } from '../core/ids.ts';
 import { type Random, sample } from '../core/random.ts';
 import type { Detector, DetectorReady, Loss } from './detector.ts';
-import { Errands } from './errands.ts';
+import { IndirectProbes } from './indirect-probes.ts';
 import type { LinkEvidence, LinkState } from './link-watch.ts';
 import { LocalHealth } from './local-health.ts';
 import { MembershipList } from './membership-list.ts';
@@ -45,7 +45,7 @@ export class Swim implements Detector {
   readonly #options: SwimOptions;
   readonly #periodMs: number;
   readonly #list: MembershipList;
-  readonly #errands = new Errands();
+  readonly #probesForOthers = new IndirectProbes();
   /** The members to probe, the next one last. */
   #order: NodeId[] = [];
   #probe: Probe | undefined;
@@ -102,7 +102,8 @@ export class Swim implements Detector {
   tick(nowMs: number): void {
     const mayJudge = this.health.tick(nowMs);
     const listenedMs = this.health.listenedMs(nowMs);
-    for (const { asker, nonce } of this.#errands.takeOld(listenedMs - this.#periodMs / 4)) this.#send(asker, { type: 'Nack', nonce });
+    for (const { asker, nonce } of this.#probesForOthers.takeOld(listenedMs - this.#periodMs / 4))
+      this.#send(asker, { type: 'Nack', nonce });
     if (!mayJudge) return;
     this.#probeIndirectlyWhenLate(listenedMs);
     this.#list.tick(listenedMs);
@@ -120,15 +121,15 @@ export class Swim implements Detector {
         this.#send(from, { type: 'Ack', nonce: message.nonce });
         return;
       case 'ProbeRequest': {
-        if (!this.#list.has(message.target) || !this.#errands.admits(from, message.target, nowMs)) return;
+        if (!this.#list.has(message.target) || !this.#probesForOthers.admits(from, message.target, nowMs)) return;
         const nonce = this.#nextNonce();
-        this.#errands.add(nonce, { asker: from, nonce: message.nonce, askedMs: listenedMs });
+        this.#probesForOthers.add(nonce, { asker: from, nonce: message.nonce, askedMs: listenedMs });
         this.#send(message.target, { type: 'Probe', nonce });
         return;
       }
       case 'Ack': {
-        const errand = this.#errands.take(message.nonce);
-        if (errand !== undefined) this.#send(errand.asker, { type: 'Ack', nonce: errand.nonce });
+        const probeForOther = this.#probesForOthers.take(message.nonce);
+        if (probeForOther !== undefined) this.#send(probeForOther.asker, { type: 'Ack', nonce: probeForOther.nonce });
         this.#onAck(from, message.nonce, listenedMs);
         return;
       }

@@ -47,13 +47,13 @@ export class AntiEntropy {
   #isMember: (node: NodeId) => boolean = () => false;
   #dueMs: number;
   #hurriedUntilMs = 0;
-  #stirredMs: number;
+  #writtenMs: number;
 
   constructor(store: Store, random: Random, budgets: Budgets<NodeId>, nowMs: number) {
     this.#store = store;
     this.#random = random;
     this.#budgets = budgets;
-    this.#stirredMs = nowMs;
+    this.#writtenMs = nowMs;
     this.#dueMs = nowMs + this.#pause(nowMs);
   }
 
@@ -85,17 +85,17 @@ export class AntiEntropy {
   }
 
   /** Records that some node has written, which ends the slow pace of a calm cluster. */
-  stir(nowMs: number): void {
+  noteWrite(nowMs: number): void {
     if (this.#isCalm(nowMs)) this.#dueMs = Math.min(this.#dueMs, nowMs + intervalMs);
-    this.#stirredMs = nowMs;
+    this.#writtenMs = nowMs;
   }
 
   #isCalm(nowMs: number): boolean {
-    return nowMs - this.#stirredMs >= calmAfterMs;
+    return nowMs - this.#writtenMs >= calmAfterMs;
   }
 
   hurry(nowMs: number): void {
-    this.stir(nowMs);
+    this.noteWrite(nowMs);
     this.#hurriedUntilMs = nowMs + hurryForMs;
     this.#dueMs = Math.min(this.#dueMs, nowMs + this.#pause(nowMs));
   }

@@ -14,7 +14,7 @@ import type { BatchMessage, DeltaMessage, DigestMessage, GossipMessage, Outgoing
 import { batchId, FlushPace, UpdateOutbox } from './outbox.ts';
 import type { GossipReady, GossipVerdict } from './ready.ts';
 import { type GossipCounters, Refusals } from './refusals.ts';
-import { type Merged, Reunion } from './reunion.ts';
+import { type ResyncReport, ResyncTracker } from './resync-tracker.ts';
 import { type HasRoom, Store } from './store.ts';
 import type { StreamDigest } from './streams.ts';
 
@@ -82,7 +82,7 @@ export class Gossip {
   readonly #chores: Budgets<NodeId>;
   readonly #clock = new HybridClock();
   readonly #outbox: UpdateOutbox;
-  readonly #reunion = new Reunion();
+  readonly #resync = new ResyncTracker();
   readonly #members = new KnownMembers();
   /** The highest counter that each node has reported for its own writes. A higher one from others may be false. */
   readonly #named = new Map<NodeId, number>();
@@ -165,7 +165,7 @@ export class Gossip {
     this.#members.set(members, epoch);
     const { has } = this.#members;
     this.#antiEntropy.setMembers(has, epoch);
-    this.#reunion.keepOnly(has);
+    this.#resync.keepOnly(has);
     for (const known of [this.#neededMs, this.#named]) for (const node of known.keys()) if (!has(node)) known.delete(node);
     this.#store.setMembers(has);
   }
@@ -187,30 +187,30 @@ export class Gossip {
 
   /** Called when a split begins for this node. Resets the record of what was merged. */
   beginSplit(): void {
-    this.#reunion.begin();
+    this.#resync.begin();
   }
 
   lostPeer(peer: NodeId): void {
-    if (this.#members.has(peer)) this.#reunion.onLost(peer);
+    if (this.#members.has(peer)) this.#resync.onLost(peer);
   }
 
   /** Called when a lost peer is back, with its digest. The two exchange their entries at once. */
   meetPeer(peer: NodeId, have: StreamDigest, now: Moment): void {
     if (!this.#members.has(peer)) return;
-    this.#reunion.onMet(peer, have, this.#isHere);
+    this.#resync.onMet(peer, have, this.#isHere);
     this.#messages.push(this.#antiEntropy.ask(peer));
     this.#antiEntropy.hurry(now.ms);
   }
 
   /** True if this node has everything that the peer had when it came back, or if the peer was never lost. */
   isMerged(peer: NodeId): boolean {
-    this.#reunion.settle(peer, this.#isHere);
-    return !this.#reunion.isApart(peer);
+    this.#resync.settle(peer, this.#isHere);
+    return !this.#resync.isApart(peer);
   }
 
   /** The entries received from lost peers since the split began. */
-  get merged(): Merged {
-    return this.#reunion.merged;
+  get merged(): ResyncReport {
+    return this.#resync.merged;
   }
 
   /**
@@ -255,7 +255,7 @@ export class Gossip {
 
   #take(from: NodeId, message: GossipMessage, now: Moment): GossipVerdict {
     this.#hear(now);
-    if (message.type !== 'digest') this.#antiEntropy.stir(now.ms);
+    if (message.type !== 'digest') this.#antiEntropy.noteWrite(now.ms);
     switch (message.type) {
       case 'batch':
         return this.#takeBatch(from, message, now);
@@ -274,7 +274,7 @@ export class Gossip {
       this.#pace.onLate(now.ms - this.#flushAtMs);
       this.#flush(now);
     }
-    const message = this.#antiEntropy.tick(now.ms, this.#reunion.awaited);
+    const message = this.#antiEntropy.tick(now.ms, this.#resync.awaited);
     if (message !== undefined) this.#messages.push(message);
     if (now.ms >= this.#collectAtMs) {
       this.#store.dropTombstones(this.#members.without(this.#self), now.ms);
@@ -298,7 +298,7 @@ export class Gossip {
   #flush(now: Moment): void {
     this.#flushAtMs = Number.POSITIVE_INFINITY;
     this.#pace.onFlush(now.ms, this.#outbox.size);
-    this.#antiEntropy.stir(now.ms);
+    this.#antiEntropy.noteWrite(now.ms);
     const stamp = this.#clock.stamp(now.unixMs);
     for (const { low, high, updates } of this.#outbox.take()) {
       const header = { origin: this.#self, epoch: this.#members.epoch, low, high, stamp, count: updates.length };
@@ -393,7 +393,7 @@ export class Gossip {
   #takeDigest(from: NodeId, message: DigestMessage, now: Moment): GossipVerdict {
     this.#hearOwn(from, message.have, now);
     this.#store.noteDigest(from, message.have, now.ms);
-    this.#reunion.onDigest(from, message.have);
+    this.#resync.onDigest(from, message.have);
     this.#messages.push(...this.#antiEntropy.onDigest(from, message, now.ms));
     return taken;
   }
@@ -438,7 +438,7 @@ export class Gossip {
     }
     if (message.whole !== 0) this.#chores.charge(prices.key * this.#store.size);
     for (const key of goneFrom(from, this.#store, message, this.#members.has)) {
-      this.#reunion.onTaken(from, key, this.#store.get(key), undefined);
+      this.#resync.onTaken(from, key, this.#store.get(key), undefined);
       this.#store.delete(key);
       this.#changed.add(key);
       repaired++;
@@ -452,7 +452,7 @@ export class Gossip {
       if (counter > range.after) this.#store.streams.advance({ node: range.node, counter });
     }
     // The peer has sent all that it has in these ranges. Healing doesn't wait for more, even if a range was ignored.
-    this.#reunion.onTold(
+    this.#resync.onTold(
       from,
       told.map(({ node, upTo }) => ({ node, counter: upTo })),
     );
@@ -475,12 +475,12 @@ export class Gossip {
   }
 
   #takeEntry(from: NodeId, key: string, entry: GossipEntry, now: Moment): boolean {
-    const isApart = this.#reunion.isApart(from);
+    const isApart = this.#resync.isApart(from);
     const before = isApart ? this.#store.get(key) : undefined;
     const came = this.#store.take(key, entry, now.ms);
     if (came === 'full') this.counters.full++;
     if (came !== 'changed') return false;
-    if (isApart) this.#reunion.onTaken(from, key, before, this.#store.get(key));
+    if (isApart) this.#resync.onTaken(from, key, before, this.#store.get(key));
     this.#note(key, entry, now);
     return true;
   }

@@ -6,7 +6,7 @@ import { gapsAt } from './coverage.ts';
 import type { HistoryExchange } from './exchange.ts';
 import type { HistoryContext } from './ports.ts';
 import { overlapsOf } from './stretches.ts';
-import type { Upkeep } from './upkeep.ts';
+import type { HistoryWriter } from './history-writer.ts';
 
 type Phase = { readonly is: 'idle' | 'copying' | 'stopped' } | { readonly is: 'resting'; readonly untilMs: number };
 
@@ -17,13 +17,13 @@ type Phase = { readonly is: 'idle' | 'copying' | 'stopped' } | { readonly is: 'r
 export class Copier {
   readonly #context: HistoryContext;
   readonly #exchange: HistoryExchange;
-  readonly #upkeep: Upkeep;
+  readonly #historyWriter: HistoryWriter;
   #phase: Phase = { is: 'idle' };
 
-  constructor(context: HistoryContext, exchange: HistoryExchange, upkeep: Upkeep) {
+  constructor(context: HistoryContext, exchange: HistoryExchange, historyWriter: HistoryWriter) {
     this.#context = context;
     this.#exchange = exchange;
-    this.#upkeep = upkeep;
+    this.#historyWriter = historyWriter;
   }
 
   look(): void {
@@ -52,7 +52,7 @@ export class Copier {
 
   *#copy(): Routine<void> {
     const { drafts, limits } = this.#context;
-    yield* this.#upkeep.opened();
+    yield* this.#historyWriter.opened();
     if (!this.#hasGaps) return;
     const all = yield* this.#exchange.survey();
     const willing = new Map(all);
@@ -62,13 +62,14 @@ export class Copier {
       const block = yield* this.#exchange.fetch(next.peer, next);
       if (block === undefined) willing.delete(next.peer);
       else drafts.addCopy(block);
-      if (drafts.bytes >= limits.flushBytes && this.#upkeep.trouble === undefined) yield (resume) => this.#upkeep.whenFlushed(resume);
+      if (drafts.bytes >= limits.flushBytes && this.#historyWriter.trouble === undefined)
+        yield (resume) => this.#historyWriter.whenFlushed(resume);
     }
     const [highest] = [...all.values()].map(({ floor }) => floor).toSorted((a, b) => b.position - a.position);
-    if (highest !== undefined && willing.size === all.size) this.#upkeep.retention.offer(highest);
-    this.#upkeep.work();
+    if (highest !== undefined && willing.size === all.size) this.#historyWriter.retention.offer(highest);
+    this.#historyWriter.work();
     // The log can't make these records again, and their source may soon be removed.
-    yield (resume) => this.#upkeep.whenFlushed(resume);
+    yield (resume) => this.#historyWriter.whenFlushed(resume);
   }
 
   /** The newest missing records that a peer has. */

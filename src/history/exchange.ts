@@ -11,20 +11,20 @@ import {
 import { type Block, decodeBlock, encodeBlock, type RecordStretch } from '../wire/history-block.ts';
 import { coverageAt, lastBlockIn } from './coverage.ts';
 import type { HistoryContext } from './ports.ts';
-import type { Upkeep } from './upkeep.ts';
+import type { HistoryWriter } from './history-writer.ts';
 
 /** The questions and answers between the histories of two nodes. */
 export class HistoryExchange {
   readonly #context: HistoryContext;
-  readonly #upkeep: Pick<Upkeep, 'opened'>;
+  readonly #historyWriter: Pick<HistoryWriter, 'opened'>;
   #nextId = 0;
   readonly #asked = new Map<number, { readonly peer: NodeId; readonly end: (reply: HistoryReply) => void }>();
   /** Peers for which a block is being read, or waits. Each gets one at a time. */
   readonly #serving = new Set<NodeId>();
 
-  constructor(context: HistoryContext, upkeep: Pick<Upkeep, 'opened'>) {
+  constructor(context: HistoryContext, historyWriter: Pick<HistoryWriter, 'opened'>) {
     this.#context = context;
-    this.#upkeep = upkeep;
+    this.#historyWriter = historyWriter;
   }
 
   /** The coverage of each member that is heard and answers in time. */
@@ -71,7 +71,7 @@ export class HistoryExchange {
 
   *#answer(peer: NodeId, question: HistoryQuestion): Routine<HistoryReply> {
     const { isSound, timers, limits } = this.#context;
-    yield* this.#upkeep.opened();
+    yield* this.#historyWriter.opened();
     if (!isSound()) return none;
     if (question.kind === 'survey') return { kind: 'coverage', ...coverageAt(this.#context) };
     if (this.#serving.has(peer)) return none;

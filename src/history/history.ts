@@ -14,7 +14,7 @@ import { HistoryExchange } from './exchange.ts';
 import type { HistoryContext, HistoryPorts } from './ports.ts';
 import type { Gap } from './queries.ts';
 import { overlapsOf } from './stretches.ts';
-import { Upkeep } from './upkeep.ts';
+import { HistoryWriter } from './history-writer.ts';
 
 export interface HistoryStatus {
   /** With the records that are not written yet. */
@@ -36,16 +36,16 @@ export interface HistoryStatus {
  */
 export class TaskHistory {
   readonly #context: HistoryContext;
-  readonly #upkeep: Upkeep;
+  readonly #historyWriter: HistoryWriter;
   readonly #exchange: HistoryExchange;
   readonly #copier: Copier;
   #lookAtMs = 0;
 
   constructor(ports: HistoryPorts) {
     this.#context = { ...ports, store: new BlockStore(ports), drafts: new Drafts(ports.limits) };
-    this.#upkeep = new Upkeep(this.#context);
-    this.#exchange = new HistoryExchange(this.#context, this.#upkeep);
-    this.#copier = new Copier(this.#context, this.#exchange, this.#upkeep);
+    this.#historyWriter = new HistoryWriter(this.#context);
+    this.#exchange = new HistoryExchange(this.#context, this.#historyWriter);
+    this.#copier = new Copier(this.#context, this.#exchange, this.#historyWriter);
   }
 
   /** Takes the records of commands that were just applied. */
@@ -53,14 +53,14 @@ export class TaskHistory {
     const { drafts, limits, timers } = this.#context;
     const before = drafts.bytes;
     drafts.add(records);
-    if (before < limits.flushBytes && drafts.bytes >= limits.flushBytes) timers.defer(() => this.#upkeep.work());
+    if (before < limits.flushBytes && drafts.bytes >= limits.flushBytes) timers.defer(() => this.#historyWriter.work());
   }
 
   tick(): void {
     const { state, clock, limits } = this.#context;
     if (state().history.to === 0 || clock.monotonicMs() < this.#lookAtMs) return;
     this.#lookAtMs = clock.monotonicMs() + limits.lookMs;
-    this.#upkeep.work();
+    this.#historyWriter.work();
     this.#copier.look();
   }
 
@@ -69,30 +69,30 @@ export class TaskHistory {
   }
 
   whenFlushed(done: () => void): void {
-    this.#upkeep.whenFlushed(done);
+    this.#historyWriter.whenFlushed(done);
   }
 
   /** Drops all records, because they came from a state that was wrong. */
   onWrongState(): void {
     const { drafts, state } = this.#context;
     drafts.remove(drafts.all);
-    if (state().history.to > 0) this.#upkeep.condemn('the state of this node was wrong');
+    if (state().history.to > 0) this.#historyWriter.markDamaged('the state of this node was wrong');
   }
 
   /** It needs no flush: the next start applies the log again. */
   stop(): void {
     this.#copier.stop();
     this.#exchange.stop();
-    this.#upkeep.stop();
+    this.#historyWriter.stop();
   }
 
   /** Runs one of the routines of `reads.ts` or `coverage.ts`. */
   *read<T>(routine: (context: HistoryContext) => Routine<T>): Routine<T> {
-    yield* this.#upkeep.opened();
+    yield* this.#historyWriter.opened();
     try {
       return yield* routine(this.#context);
     } catch (error) {
-      if (error instanceof Damage) this.#upkeep.condemn(error.message, 'damaged');
+      if (error instanceof Damage) this.#historyWriter.markDamaged(error.message, 'damaged');
       throw error;
     }
   }
@@ -105,7 +105,7 @@ export class TaskHistory {
   }
 
   *coverage(): Routine<HistoryCoverage> {
-    yield* this.#upkeep.opened();
+    yield* this.#historyWriter.opened();
     return coverageAt(this.#context);
   }
 
@@ -135,8 +135,8 @@ export class TaskHistory {
       gaps: gapsAt(this.#context),
       cutTs: floor.cause === 'room' && floor.ts > state().history.horizonAt(logTs()) ? floor.ts : undefined,
       largestQueue: mostCounted(queues),
-      isErasing: this.#upkeep.isErasing,
-      trouble: this.#upkeep.trouble,
+      isErasing: this.#historyWriter.isErasing,
+      trouble: this.#historyWriter.trouble,
     };
   }
 }

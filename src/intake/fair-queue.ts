@@ -1,6 +1,6 @@
 import { defined } from '../core/assert.ts';
-import { Chain, type ChainLink } from '../core/chain.ts';
-import { Room } from './room.ts';
+import { LinkedList, type ChainLink } from '../core/linked-list.ts';
+import { SharedCapacity } from './shared-capacity.ts';
 
 /** An item of a fair queue. It waits in one queue at a time. */
 export interface Waiting<Sender> {
@@ -12,7 +12,7 @@ export interface Waiting<Sender> {
 }
 
 interface Line<Item> {
-  readonly items: Chain<Item>;
+  readonly items: LinkedList<Item>;
   /** Bytes that may still be taken before the next line has its turn. */
   credit: number;
 }
@@ -27,14 +27,14 @@ const bytesPerTurn = 16 * 1024;
  * delays and displaces only its own items (deficit round robin, Shreedhar and Varghese 1995).
  */
 export class FairQueue<Sender, Item extends Waiting<Sender>> {
-  readonly #room: Room<Sender>;
+  readonly #room: SharedCapacity<Sender>;
   /** In the order of their turns. Each has at least one item. */
   readonly #lines = new Map<Sender, Line<Item>>();
   /** The debts of senders without a line. Otherwise heavy items would be free, if they come one by one. */
   readonly #debts = new Map<Sender, number>();
 
   constructor(maxItems: number, maxBytes: number) {
-    this.#room = new Room(maxItems, maxBytes);
+    this.#room = new SharedCapacity(maxItems, maxBytes);
   }
 
   get isEmpty(): boolean {
@@ -54,7 +54,7 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
   }
 
   #openLine(from: Sender): Line<Item> {
-    const line = { items: new Chain<Item>(), credit: bytesPerTurn - (this.#debts.get(from) ?? 0) };
+    const line = { items: new LinkedList<Item>(), credit: bytesPerTurn - (this.#debts.get(from) ?? 0) };
     this.#debts.delete(from);
     this.#lines.set(from, line);
     return line;

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { FatalTaskError } from '../client/index.ts';
-import { Lane } from '../client/lane.ts';
+import { Semaphore } from '../client/semaphore.ts';
 import { reportModel } from '../client/worker/handler-call.ts';
 import { anySignal } from '../core/any-signal.ts';
 import { BoundedMap } from '../core/bounded-map.ts';
@@ -63,7 +63,7 @@ export class ModelDriver implements Driver {
   readonly #options: ModelOptions;
   readonly #server: ChatServer;
   readonly #bill: Bill;
-  readonly #requests: Lane;
+  readonly #requests: Semaphore;
   /** The messages after each execution's prompt. */
   readonly #conversations = new WeakMap<Execution, readonly ChatMessage[]>();
   /** The mode that has worked for each schema. */
@@ -78,7 +78,7 @@ export class ModelDriver implements Driver {
     this.#options = options;
     this.#server = new ChatServer(options);
     this.#bill = new Bill(options.prices);
-    this.#requests = new Lane(systemTimers, options.concurrency ?? Infinity);
+    this.#requests = new Semaphore(systemTimers, options.concurrency ?? Infinity);
   }
 
   async takeTurn(execution: Execution, { request }: Turn): Promise<string> {

@@ -5,7 +5,7 @@ import type { Random } from '../core/random.ts';
 import type { HistoryLimits } from '../history/limits.ts';
 import type { LeaderMove } from '../placement/leader-choice.ts';
 import type { NodeKeys } from '../replica/audit/log-head.ts';
-import type { Guard } from '../replica/guarded/guard.ts';
+import type { CertificateGuard } from '../replica/guarded/certificate-guard.ts';
 import type { PromotionPorts, Promotions } from '../replica/leader/promotions.ts';
 import type { ReplicaOptions, ReplicaPorts } from '../replica/replica-options.ts';
 import type { ClusterState } from '../state/state.ts';
@@ -26,7 +26,7 @@ import type { NodeService } from './service.ts';
 import type { ResultChecker } from './work/result-gate.ts';
 
 export interface AssemblyOptions extends Start {
-  readonly replica: ReplicaOptions & { readonly guard: Guard };
+  readonly replica: ReplicaOptions & { readonly guard: CertificateGuard };
   readonly name: string;
   readonly version: string;
   readonly genesis: Genesis;

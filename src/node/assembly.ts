@@ -9,7 +9,7 @@ import { Replica } from '../replica/replica.ts';
 import type { VoteRecord } from '../storage/store.ts';
 import type { VoteEpochs } from '../voting/vote-epochs.ts';
 import { isVoteFrame } from '../voting/vote-links.ts';
-import type { Voting } from '../voting/votes.ts';
+import type { Voting } from '../voting/voting.ts';
 import { isBroadcastFrame } from '../wire/broadcast.ts';
 import { priceOfUrgent } from '../wire/frame-price.ts';
 import { encodeFrame } from '../wire/frames.ts';
@@ -166,7 +166,7 @@ export class Assembly {
 
   #onPartitionFrame(from: NodeId, frame: Uint8Array): void {
     this.#serve(from, frame, this.partition.protocol);
-    if (this.ticker.isDozing && !this.partition.protocol.isSettled) this.ticker.stir();
+    if (this.ticker.isDozing && !this.partition.protocol.isSettled) this.ticker.wake();
   }
 
   /** Passes on a frame that doesn't wait for a turn, unless its sender has spent its budget. */
@@ -178,7 +178,7 @@ export class Assembly {
   /** Handles a frame that may also have been relayed by a third node. */
   #deliver(from: NodeId, frame: Uint8Array): void {
     if (isVoteFrame(frame)) {
-      this.ticker.stir();
+      this.ticker.wake();
       this.votes?.onFrame(from, frame);
     } else if (from === this.replica.raft.leader) {
       this.ticker.onLeaderFrame();
@@ -196,7 +196,7 @@ export class Assembly {
 
   #transmit(to: NodeId, frame: Uint8Array): void {
     if (this.startCount.isOlderCopy) return;
-    this.replica.spoke(to);
+    this.replica.noteSent(to);
     this.#connections?.send(to, frame);
   }
 
@@ -223,7 +223,7 @@ export class Assembly {
         const isCalm = this.#options.isUnwatched === true || this.partition.protocol.isCalm;
         return isCalm && this.votes?.hasOpen !== true && !this.service.needsTicks ? this.replica.restMs : 0;
       },
-      patrolRestMs: () => this.replica.leadership.restMs(clock.monotonicMs()),
+      maintenanceRestMs: () => this.replica.leadership.restMs(clock.monotonicMs()),
       onDoze: (ms) => this.partition.protocol.detector.health.onDoze(ms),
     });
   }

@@ -26,8 +26,8 @@ import { type ToldEvent, toldOf } from '../replica/event-log.ts';
 import { clusterTag, type Genesis } from './members/genesis.ts';
 import type { HistoryService } from './history/history-service.ts';
 import { historyMetrics } from './telemetry/history-metrics.ts';
-import type { BadGuard } from '../replica/liars/door.ts';
-import type { Guard } from '../replica/guarded/guard.ts';
+import type { BadGuard } from '../replica/liars/message-validator.ts';
+import type { CertificateGuard } from '../replica/guarded/certificate-guard.ts';
 import { changeContext, enactment } from '../wire/guarded.ts';
 import type { Metrics } from './telemetry/metrics.ts';
 import { readinessOf, type StatusParts, statusOf } from './node-status.ts';
@@ -36,7 +36,7 @@ import type { Peers } from './members/peers.ts';
 import { QueueStats } from './work/queue-stats.ts';
 import { askReplication } from './members/replication.ts';
 import { withRetryAfter } from './work/retry-after.ts';
-import { RoomWaits } from './work/room-waits.ts';
+import { BlockedSubmissions } from './work/blocked-submissions.ts';
 import { callsAfter } from './work/agent-calls.ts';
 import { seatView } from './work/seat-views.ts';
 import type {
@@ -71,27 +71,27 @@ import type { SignedRoster } from './members/signed-roster.ts';
 import type { ReplyTo } from '../replica/requests/requests.ts';
 import { historyEndIn, writeSnapshotFile } from './disk/snapshot-file.ts';
 import { chunksAfter, readChunk, withoutSecrets } from './disk/snapshot-reading.ts';
-import { Crowd, minGatheredMs } from './work/crowd.ts';
+import { HeartbeatBatcher, minGatheredMs } from './work/heartbeat-batcher.ts';
 import { OutputKeeper } from './work/output-keeper.ts';
 import { type ResultChecker, ResultGate } from './work/result-gate.ts';
 import { TaskOutputs } from './work/task-outputs.ts';
 import { upgradeStatus } from './upgrade/upgrade-status.ts';
 import { UpgradeSteps } from './upgrade/upgrade-steps.ts';
 import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views.ts';
-import type { Voting } from '../voting/votes.ts';
+import type { Voting } from '../voting/voting.ts';
 import { LoggedVoteDriver } from './votes/logged-vote-driver.ts';
 import { VoteOpener } from './votes/vote-opener.ts';
 import { untilCertified } from './votes/vote-wait.ts';
 import { Deletions, settle, Waits } from './waits.ts';
 import { PrefixWatches } from './prefix-watches.ts';
-import { LockDesk } from './work/lock-desk.ts';
+import { LockServer } from './work/lock-server.ts';
 import { workMetrics } from './telemetry/work-metrics.ts';
 import type { AgentValues, ValueChanges } from '../core/agent-values.ts';
 import { refusalOfAgent } from '../replica/work/orders.ts';
 import type { PublishedValues } from './gossip/published-values.ts';
 import type { ValueClock } from './gossip/value-clocks.ts';
-import { doorRefusal } from './door-refusal.ts';
-import { bookOf, type CellBook } from './members/cell-book.ts';
+import { admissionRefusal } from './admission-refusal.ts';
+import { cellDirectoryOf, type CellDirectory } from './members/cell-directory.ts';
 import { shortOutputBytes } from '../state/bounds.ts';
 import { floorRefusal } from '../state/versions.ts';
 
@@ -123,20 +123,20 @@ export class LocalService implements NodeService {
   readonly outputs: TaskOutputs;
   readonly history: HistoryService;
   readonly steps: UpgradeSteps;
-  readonly locks: LockDesk;
+  readonly locks: LockServer;
   readonly watches: PrefixWatches;
   readonly traced: NodeService['traced'];
   readonly #parts: ServiceParts;
   readonly #replica: Replica;
   readonly #outputKeeper: OutputKeeper;
-  readonly #crowd: Crowd;
+  readonly #heartbeatBatcher: HeartbeatBatcher;
   readonly #results: ResultGate;
   readonly #waits: Waits;
-  readonly #roomWaits: RoomWaits;
+  readonly #blockedSubmissions: BlockedSubmissions;
   readonly #deletions: Deletions;
   readonly #loggedVotes: LoggedVoteDriver;
   readonly #voteOpener: VoteOpener;
-  readonly cells: CellBook | undefined;
+  readonly cells: CellDirectory | undefined;
 
   constructor(parts: ServiceParts) {
     this.#parts = parts;
@@ -144,7 +144,7 @@ export class LocalService implements NodeService {
     this.traced = parts.traced;
     this.history = parts.history;
     this.steps = new UpgradeSteps(parts.replica, parts.clock, this);
-    this.cells = bookOf(parts.genesis, () => parts.peers.members());
+    this.cells = cellDirectoryOf(parts.genesis, () => parts.peers.members());
     const { events } = parts.replica;
     this.#deletions = new Deletions(parts.replica.appliedIndex);
     // Subscribes before `Waits`, whose requests look at the deletions.
@@ -160,13 +160,13 @@ export class LocalService implements NodeService {
       catchUp: (done) => this.#replica.requests.read('linearizable', undefined, done),
       check: parts.checkResult,
     });
-    this.#crowd = new Crowd(clock, timers);
+    this.#heartbeatBatcher = new HeartbeatBatcher(clock, timers);
     const own = (this.#outputKeeper = this.#makeOutputKeeper());
     this.outputs = new TaskOutputs({ clusterTag: clusterTag(parts.clusterId), own, heard: () => this.#heard(), send, clock, timers });
     this.#waits = new Waits(events, parts.timers);
-    this.locks = new LockDesk(this.#replica, this.#waits);
+    this.locks = new LockServer(this.#replica, this.#waits);
     this.watches = new PrefixWatches(this.#replica, this.#waits);
-    this.#roomWaits = new RoomWaits({ state: () => this.state(), clock: parts.clock, timers: parts.timers });
+    this.#blockedSubmissions = new BlockedSubmissions({ state: () => this.state(), clock: parts.clock, timers: parts.timers });
     this.#loggedVotes = new LoggedVoteDriver({ replica: this.#replica, voting: () => this.votes, clock });
     this.#voteOpener = new VoteOpener({ node: this, driver: this.#loggedVotes, voting: () => this.#voting() });
   }
@@ -174,7 +174,7 @@ export class LocalService implements NodeService {
   #makeOutputKeeper(): OutputKeeper {
     const { requests, events } = this.#replica;
     const keeper = new OutputKeeper({
-      isCrowded: () => this.#crowd.isCrowded,
+      isCrowded: () => this.#heartbeatBatcher.isCrowded,
       state: () => this.state(),
       clock: this.#parts.clock,
       isDraining: () => requests.isDraining,
@@ -235,7 +235,7 @@ export class LocalService implements NodeService {
     return this.#parts.votes();
   }
 
-  get guard(): Guard {
+  get guard(): CertificateGuard {
     return defined(this.#replica.guard, 'a daemon verifies certificates');
   }
 
@@ -360,7 +360,7 @@ export class LocalService implements NodeService {
 
   /** Why this node rejects a command that the log would take. */
   #refusalOf(command: Command): Failure | undefined {
-    return doorRefusal(command, this.#replica.raft, this.cells) ?? this.#parts.disk.refusalOf(command);
+    return admissionRefusal(command, this.#replica.raft, this.cells) ?? this.#parts.disk.refusalOf(command);
   }
 
   readPoint(consistency: Freshness, options: RequestBounds = {}): Promise<ReadPoint> {
@@ -394,7 +394,7 @@ export class LocalService implements NodeService {
   }
 
   async heartbeat(agent: AgentId, generation: number, { seq, ...report }: HeardReport, options: BeatOptions = {}): Promise<BeatAnswer> {
-    if (this.#crowd.isCrowded && this.#mayGather(agent)) await this.#crowd.gather();
+    if (this.#heartbeatBatcher.isCrowded && this.#mayGather(agent)) await this.#heartbeatBatcher.gather();
     const reply = await this.#ask({ kind: 'beat', agent, generation, report, seq }, options, false);
     const cancelled = reply.cancelled.map((taskId) => ({ type: 'cancel', taskId }) as const);
     // Messages wait under the name, which an agent of other swarms may have had before, or may have by now.
@@ -444,15 +444,15 @@ export class LocalService implements NodeService {
     const { progress, usage, note, output } = report;
     const held = this.state().tasks.get(task);
     const isRunning = held?.fence === fence && held.state === 'running';
-    if (isRunning) this.#crowd.onRenewal(fence);
+    if (isRunning) this.#heartbeatBatcher.onRenewal(fence);
     const unhurried =
-      this.#crowd.isCrowded &&
+      this.#heartbeatBatcher.isCrowded &&
       !this.#outputKeeper.isWatched(fence) &&
       (held?.leaseMs ?? 0) >= minGatheredMs &&
       this.#mayGather(held?.agent);
     // A handler may wait for the first renewal, and long output for the answer to each piece.
-    const mayWait = isRunning || (held !== undefined && this.#crowd.onStart(held));
-    if (unhurried && mayWait && (output?.text.length ?? 0) <= shortOutputBytes) await this.#crowd.gather();
+    const mayWait = isRunning || (held !== undefined && this.#heartbeatBatcher.onStart(held));
+    if (unhurried && mayWait && (output?.text.length ?? 0) <= shortOutputBytes) await this.#heartbeatBatcher.gather();
     const { leaseMs, cancelRequested } = await this.#ask({ kind: 'taskBeat', task, fence, progress, usage, note }, options, false);
     // The leader has confirmed the fence.
     if (output !== undefined) this.#outputKeeper.write(task, fence, output);
@@ -541,8 +541,9 @@ export class LocalService implements NodeService {
     const traced = (answer: Answer<readonly HandedTask[]>) => (answer.ok ? { ...answer, value: answer.value.map(this.traced) } : answer);
     const claim = (): Promise<readonly HandedTask[]> =>
       settle((done) => this.#replica.requests.claim(request, (answer) => done(traced(answer))), options.signal, false);
-    const mayWait = this.#crowd.isCrowded && this.#mayGather(request.agent) && this.#crowd.onClaim(request.agent, this.state());
-    return mayWait ? this.#crowd.gather().then(claim) : claim();
+    const mayWait =
+      this.#heartbeatBatcher.isCrowded && this.#mayGather(request.agent) && this.#heartbeatBatcher.onClaim(request.agent, this.state());
+    return mayWait ? this.#heartbeatBatcher.gather().then(claim) : claim();
   }
 
   takeBack(agent: AgentId, fences?: readonly number[], wasSent?: boolean): void {
@@ -633,7 +634,7 @@ export class LocalService implements NodeService {
   }
 
   waitForRoom(request: RoomRequest): Promise<void> {
-    return this.#roomWaits.until(request);
+    return this.#blockedSubmissions.until(request);
   }
 
   async waitForKey(key: string, than: LogIndex, waitMs: number, signal?: Interruption, as?: Freshness): Promise<void> {

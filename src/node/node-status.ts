@@ -5,7 +5,7 @@ import type { Peers } from './members/peers.ts';
 import type { RaftStatus } from '../raft/status.ts';
 import type { Replica } from '../replica/replica.ts';
 import { floorRefusal } from '../state/versions.ts';
-import type { Voting } from '../voting/votes.ts';
+import type { Voting } from '../voting/voting.ts';
 import type { Health, NodeStatus } from './service.ts';
 
 export interface StatusParts {

@@ -262,7 +262,7 @@ export class Node {
     this.#assembly.ticker.stop();
     this.#disk.stop();
     this.#shares.stop();
-    const farewell = this.#telemetry.stop();
+    const lastExport = this.#telemetry.stop();
     this.#schemas.stop();
     await this.#notifier.stop();
     await this.#assembly.stop();
@@ -270,7 +270,7 @@ export class Node {
     await this.#reached.written;
     await this.#history.close();
     await this.#store.close();
-    await farewell;
+    await lastExport;
   }
 
   /** True while the node is idle, and wakes less often. */

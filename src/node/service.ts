@@ -13,11 +13,11 @@ import type { Agent } from '../registry/agent.ts';
 import type { LogChainStatus } from '../replica/audit/divergence.ts';
 import type { Trail } from '../replica/audit/trail.ts';
 import type { ToldEvent } from '../replica/event-log.ts';
-import type { BadGuard } from '../replica/liars/door.ts';
-import type { Guard } from '../replica/guarded/guard.ts';
-import type { Voting } from '../voting/votes.ts';
-import type { CellBook } from './members/cell-book.ts';
-import type { DiskStatus } from './disk/shortage.ts';
+import type { BadGuard } from '../replica/liars/message-validator.ts';
+import type { CertificateGuard } from '../replica/guarded/certificate-guard.ts';
+import type { Voting } from '../voting/voting.ts';
+import type { CellDirectory } from './members/cell-directory.ts';
+import type { DiskStatus } from './disk/resource-monitor.ts';
 import type { EndScan, EndVisitor, Lookup, ReadOutcome, RecordVisitor } from '../history/queries.ts';
 import type { HistoryStatus } from '../history/history.ts';
 import type { Genesis, CurrentMember } from './members/genesis.ts';
@@ -390,7 +390,7 @@ export interface NodeService {
   /** The members, signed by this node, for a node that asks. */
   roster(nonce: string): SignedRoster;
   /** Undefined if the cluster has one cell. */
-  readonly cells?: CellBook | undefined;
+  readonly cells?: CellDirectory | undefined;
   /** The founding record, for a node that joins. */
   genesis(): Genesis;
   /** Ready if a leader is known, this node has applied what was committed when it started, and the disk works. */
@@ -490,7 +490,7 @@ export interface NodeService {
     options?: SubmitOptions,
   ): Promise<LogIndex>;
   /** The epochs that this node has verified. */
-  readonly guard: Pick<Guard, 'current' | 'founding' | 'isGuarded' | 'trustIn'>;
+  readonly guard: Pick<CertificateGuard, 'current' | 'founding' | 'isGuarded' | 'trustIn'>;
   /** Entries that leaders sent without the required certificate, oldest first. */
   readonly badGuards: readonly BadGuard[];
   /** Makes this node not ready, and answers all claims with `unavailable`, until it stops. */

@@ -18,7 +18,7 @@ export interface TickerPorts {
   /** The time until a part needs a tick; 0 if the node is not calm. Leaves out the work of each heartbeat. */
   restMs(): number;
   /** The same for a leader's work of each heartbeat. */
-  patrolRestMs(): number;
+  maintenanceRestMs(): number;
   /** The next tick may come this much later than usual. */
   onDoze(ms: number): void;
 }
@@ -72,9 +72,9 @@ export class Ticker implements TickTimer {
     this.#phase = { is: 'stopped' };
   }
 
-  stir(): void {
+  wake(): void {
     this.#quietTicks = 0;
-    this.#wake();
+    this.#endDoze();
   }
 
   takeOwedTicks(): number {
@@ -92,7 +92,7 @@ export class Ticker implements TickTimer {
   onTicked(hasSentHeartbeat: boolean): void {
     const phase = this.#phase;
     const ticks = this.#quietTicks < quietTicks || phase.is === 'stopped' ? 1 : this.#dozeTicks(hasSentHeartbeat);
-    if (ticks === 1) return this.#wake();
+    if (ticks === 1) return this.#endDoze();
     const isTimerRight = phase.is === 'dozing' && phase.ticks === ticks && this.#cause === 'timer';
     if (!isTimerRight) this.#become({ is: 'dozing', ticks, sinceMs: this.#ports.clock.monotonicMs(), counted: 0 }, ticks);
     return this.#ports.onDoze(ticks * this.#tickMs);
@@ -104,7 +104,7 @@ export class Ticker implements TickTimer {
     const restTicks = this.#ticksIn(this.#ports.restMs());
     const ticks = role === 'follower' ? ticksPerHeartbeat + 1 : ticksPerHeartbeat;
     if (restTicks < ticks) return 1;
-    return role === 'alone' ? Math.max(ticks, Math.min(restTicks, this.#ticksIn(this.#ports.patrolRestMs()))) : ticks;
+    return role === 'alone' ? Math.max(ticks, Math.min(restTicks, this.#ticksIn(this.#ports.maintenanceRestMs()))) : ticks;
   }
 
   /** The whole ticks in a time, up to those of the longest doze. */
@@ -155,7 +155,7 @@ export class Ticker implements TickTimer {
     return Math.min(ticks - 1, Math.floor((this.#ports.clock.monotonicMs() - sinceMs) / this.#tickMs));
   }
 
-  #wake(): void {
+  #endDoze(): void {
     if (this.#phase.is !== 'dozing') return;
     this.#countPassed(this.#phase);
     this.#become({ is: 'awake' }, 1);

@@ -79,7 +79,7 @@ export interface LeaderLog {
  * Moves leadership to a better-connected node if voters can't follow this one. Lost links alone are no reason: under
  * heavy load links seem lost that work, and each election adds to it. These are hints: a wrong one costs an election.
  */
-export class LeaderPlace {
+export class LeaderMover {
   #movedMs = -Infinity;
   /** When each voter that has caused handovers may cause `maxHandovers` again. It outlasts this node's terms. */
   readonly #refilledMs = new Map<NodeId, number>();

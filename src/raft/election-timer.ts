@@ -65,7 +65,7 @@ export class ElectionTimer {
   /** Restarts with a newly drawn timeout. */
   reset(): void {
     // `campaignPlace` is set where round trips are long. There, short timeouts would interrupt a running election.
-    if (this.#hastenedTicks > 0 && this.#options.campaignPlace?.() !== undefined) this.calm();
+    if (this.#hastenedTicks > 0 && this.#options.campaignPlace?.() !== undefined) this.restoreTimeouts();
     this.#isFirstTry = false;
     this.#draw();
   }
@@ -106,13 +106,13 @@ export class ElectionTimer {
   }
 
   /** Called when the timeout has passed: draws the next timeout, from a doubled range if timeouts are shortened. */
-  slacken(): void {
+  backOff(): void {
     this.#hastenedTicks *= 2;
     this.reset();
   }
 
   /** Ends shortened timeouts, from the next draw on. */
-  calm(): void {
+  restoreTimeouts(): void {
     this.#hastenedTicks = 0;
   }
 
@@ -120,7 +120,7 @@ export class ElectionTimer {
    * Shortens the timeout, because the connection to the leader was lost. Several nodes may notice that at once and
    * split the vote, so the following timeouts are short too, and double.
    */
-  hasten(): void {
+  shortenTimeouts(): void {
     const { electionTicks, heartbeatTicks, random, campaignDelay } = this.#options;
     const letsOthersFirst = (campaignDelay?.() ?? 0) > 0;
     this.#hastenedTicks = letsOthersFirst ? electionTicks : heartbeatTicks;

@@ -23,13 +23,13 @@ import {
 import { Outbox } from './outbox.ts';
 import { isAsNew, type RaftLogView, RaftLog } from './raft-log.ts';
 import { ForwardedReads } from './read-index.ts';
-import { OwnLoss } from './rejoin.ts';
+import { RejoinTracker } from './rejoin.ts';
 import { knowsItsVotes, mayBeNew } from './rejoin-state.ts';
 import type { Ready, SentChunk, SnapshotSend } from './ready.ts';
 import { type ChunkFilter, isCredibleSnapshot, Snapshots } from './snapshots.ts';
 import type { ProposeResult, RaftStatus, Role } from './status.ts';
 import { maxNumber } from './terms.ts';
-import { Votes } from './votes.ts';
+import { ElectionTally } from './election-tally.ts';
 
 /**
  * One node of Raft (Ongaro & Ousterhout 2014; thesis 2014), as a plain state machine without clock, disk or socket.
@@ -44,14 +44,14 @@ export class Raft {
   #role: Role = 'follower';
   #term: Term;
   #votedFor: NodeId | undefined;
-  readonly #loss: OwnLoss;
+  readonly #loss: RejoinTracker;
   /** The last term in which the leader has asked this node to campaign (`TimeoutNow`). */
   #askedTerm: Term | undefined;
   #leader: NodeId | undefined;
   #savedHardState: HardState;
 
   readonly #timer: ElectionTimer;
-  readonly #votes = new Votes();
+  readonly #votes = new ElectionTally();
   readonly #snapshots = new Snapshots();
   readonly #outbox = new Outbox();
   /** Set while this node leads. */
@@ -67,7 +67,7 @@ export class Raft {
     this.#configuration = initial.configuration;
     this.#term = initial.hardState.currentTerm;
     this.#votedFor = initial.hardState.votedFor;
-    this.#loss = new OwnLoss(initial.hardState);
+    this.#loss = new RejoinTracker(initial.hardState);
     this.#savedHardState = initial.hardState;
     this.#timer = new ElectionTimer(options);
   }
@@ -173,7 +173,7 @@ export class Raft {
 
   /** Campaigns now. Does nothing on a leader, a node that may not vote, or one with a committed change to apply. */
   campaign(): void {
-    this.#timer.slacken();
+    this.#timer.backOff();
     if (this.#role === 'leader' || !this.#mayVote || this.#log.hasUnappliedChange) return;
     if (this.#options.preVote || this.#loss.awaitsFounders) this.#becomePreCandidate();
     else this.#becomeCandidate(false);
@@ -308,7 +308,7 @@ export class Raft {
       this.#setLeader(undefined);
     }
     this.#role = 'follower';
-    if (leader !== undefined) this.#timer.calm();
+    if (leader !== undefined) this.#timer.restoreTimeouts();
     this.#setLeader(leader);
     this.#timer.reset();
     this.#leadership?.end();
@@ -319,7 +319,7 @@ export class Raft {
     assert(this.#role === 'candidate', 'only a candidate becomes leader');
     this.#role = 'leader';
     this.#loss.onFounding();
-    this.#timer.calm();
+    this.#timer.restoreTimeouts();
     this.#timer.restart();
     this.#setLeader(this.id);
     const parts = { log: this.#log, snapshots: this.#snapshots, outbox: this.#outbox };
@@ -484,7 +484,7 @@ export class Raft {
     // An early pre-vote can't depose a live leader, because a majority must have lost that leader too. With leases no
     // voter campaigns early, because the leader relies on the full timeout.
     if (this.#role !== 'follower' || id !== this.#leader || this.#options.leaseMs > 0 || !this.#options.preVote) return;
-    this.#timer.hasten();
+    this.#timer.shortenTimeouts();
   }
 
   // Snapshots (§7).
@@ -561,7 +561,7 @@ export class Raft {
 
   /** Called when the driver hears a majority again. If there is no leader, this node starts a pre-vote early. */
   campaignSoon(): void {
-    if (this.#leader === undefined && this.#options.leaseMs === 0 && this.#options.preVote) this.#timer.hasten();
+    if (this.#leader === undefined && this.#options.leaseMs === 0 && this.#options.preVote) this.#timer.shortenTimeouts();
   }
 
   // Membership (§6; thesis §4).

@@ -61,7 +61,7 @@ export function saysEmpty(message: RequestVote | RequestVoteResponse): boolean {
  * - `lost-log` becomes `whole` once the log is as up to date as the lost log was.
  * - Every state becomes `whole` when the `rejoin` entry for it is committed.
  */
-export class OwnLoss {
+export class RejoinTracker {
   #state: RejoinState;
   /** Only in `lost-log`: where the lost log ended. */
   #held: Position | undefined;

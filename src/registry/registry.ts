@@ -16,7 +16,7 @@ import {
   type Rest,
 } from './agent.ts';
 import { CapabilityIndex, type RegistryQuery } from './capability-index.ts';
-import { Former, type Frozen } from './former.ts';
+import { CopyOnWriteViews, type Frozen } from './copy-on-write-views.ts';
 import { SortedList } from './sorted-list.ts';
 
 type AgentRecord = { -readonly [Field in keyof Agent]: Agent[Field] };
@@ -45,7 +45,7 @@ export class Registry {
   readonly #agents = new Map<AgentId, AgentRecord>();
   readonly #ids = new SortedList<AgentId>(byText);
   readonly #index = new CapabilityIndex();
-  readonly #former = new Former<AgentId, Agent>();
+  readonly #copyOnWrite = new CopyOnWriteViews<AgentId, Agent>();
   /** The agents that are up, with an index of their own, so that a search for a worker skips those that are down. */
   readonly #up = new SteadySet<AgentId>();
   readonly #upIndex = new CapabilityIndex();
@@ -109,7 +109,7 @@ export class Registry {
    * `load`, which a restore counts again from the tasks.
    */
   freeze(): Frozen<Agent> {
-    return this.#former.freeze(this.#ids.freeze(), (id) => this.#record(id));
+    return this.#copyOnWrite.freeze(this.#ids.freeze(), (id) => this.#record(id));
   }
 
   /**
@@ -337,7 +337,7 @@ export class Registry {
 
   /** Copies the record for the open views of `freeze`. Must be called before the record changes. */
   #keep(agent: Agent): void {
-    this.#former.keep(agent.id, () => ({ ...agent }));
+    this.#copyOnWrite.keep(agent.id, () => ({ ...agent }));
   }
 
   #record(id: AgentId): AgentRecord {

@@ -1,6 +1,6 @@
 import { assert, defined } from '../core/assert.ts';
 import { firstIndex } from '../core/first-index.ts';
-import type { Frozen } from './former.ts';
+import type { Frozen } from './copy-on-write-views.ts';
 
 /**
  * Size at which a chunk is split. An insertion moves at most this many references, which takes a few hundred

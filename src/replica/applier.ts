@@ -12,11 +12,11 @@ import type { ClusterState } from '../state/state.ts';
 import { decodeEntry } from '../wire/commands.ts';
 import type { GuardedLog } from './guarded/guarded-log.ts';
 import type { ReplicaCounters, ReplicaPorts } from './replica-options.ts';
-import type { Turns } from './turns.ts';
+import type { TurnScheduler } from './turn-scheduler.ts';
 
 export interface ApplierParts {
   readonly guarded: GuardedLog;
-  readonly turns: Turns;
+  readonly turns: TurnScheduler;
   readonly clock: ReplicaPorts['clock'];
   readonly counters: ReplicaCounters;
   readonly logger: Logger;

@@ -2,15 +2,15 @@ import type { NodeId, Term } from '../core/ids.ts';
 import type { Budgets } from '../intake/budgets.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Applier } from './applier.ts';
-import { Elections } from './liars/elections.ts';
+import { ElectionProofs } from './liars/election-proofs.ts';
 import type { DiskRoom } from './disk-room.ts';
 import type { EventLog } from './event-log.ts';
-import type { Links } from './links.ts';
+import type { HeardPeers } from './heard-peers.ts';
 import type { Liveness } from './work/liveness.ts';
 import { LogTime } from './log-time.ts';
 import { FrameOutbox } from './outbox.ts';
 import type { ReplicaCounters, ReplicaOptions, ReplicaPorts } from './replica-options.ts';
-import type { Turns } from './turns.ts';
+import type { TurnScheduler } from './turn-scheduler.ts';
 
 /** The leader, as this node knew it in its latest turn. */
 export interface KnownLeader {
@@ -28,11 +28,11 @@ export interface Context extends ReplicaOptions, Omit<ReplicaPorts, 'defer' | 'o
   readonly raft: Raft;
   /** For frames of this replica. Votes and gossip have other budgets, so they can't hold up heartbeats. */
   readonly budgets: Budgets<NodeId>;
-  readonly turns: Turns;
+  readonly turns: TurnScheduler;
   readonly time: LogTime;
   readonly outbox: FrameOutbox;
-  readonly elections: Elections;
-  readonly links: Links;
+  readonly elections: ElectionProofs;
+  readonly links: HeardPeers;
   readonly liveness: Liveness;
   readonly room: Pick<DiskRoom, 'ofCluster'>;
   readonly events: EventLog;
@@ -69,7 +69,7 @@ export function sendingParts(
   });
   const ask = (leader: NodeId, epoch: number): void => outbox.frame(leader, { kind: 'unproven', epoch });
   const time = new LogTime(options.id, ports.clock, ports.logger);
-  const elections = new Elections({ ...options, ...ports, raft, ask, time });
+  const elections = new ElectionProofs({ ...options, ...ports, raft, ask, time });
   return { outbox, elections, time };
 }
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '../core/ids.ts';
 import { jointVote } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { Links } from './links.ts';
+import type { HeardPeers } from './heard-peers.ts';
 import type { ReplicaPorts } from './replica-options.ts';
 
 /** The levels of a shortage of disk space or memory. A higher level includes the lower ones. Frames carry the numbers. */
@@ -15,7 +15,7 @@ export const shortageLevels = {
 
 interface DiskRoomParts extends Pick<ReplicaPorts, 'clock' | 'diskShortage' | 'memoryShortage'> {
   readonly raft: Pick<Raft, 'id' | 'role' | 'leader' | 'configuration'>;
-  readonly links: Pick<Links, 'isReachable'>;
+  readonly links: Pick<HeardPeers, 'isReachable'>;
 }
 
 /**

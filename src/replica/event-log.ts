@@ -5,7 +5,7 @@ import type { Standing } from '../partition/partition-state.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import { isNoticed } from '../wire/stream.ts';
-import type { Odd } from './audit/peer-logs.ts';
+import type { Outlier } from './audit/peer-logs.ts';
 import { type BallotEvent, eventsOf, type VoteNews } from '../voting/vote-views.ts';
 
 /**
@@ -16,7 +16,7 @@ export interface DivergenceEvent {
   readonly kind: 'divergence';
   readonly index: LogIndex;
   readonly ts: number;
-  readonly odd: Odd;
+  readonly odd: Outlier;
   /** Nodes whose logs differ from this one's; empty when all is well again. */
   readonly differing: readonly NodeId[];
   readonly detail: string;

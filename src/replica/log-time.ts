@@ -120,7 +120,7 @@ export class LogTime {
   }
 
   /** Warns about a clock that differs from the others or the log. Called once per heartbeat interval on the leader. */
-  patrol(voters: readonly NodeId[]): void {
+  maintain(voters: readonly NodeId[]): void {
     const clocks = this.#clocks(voters);
     const median = medianOf(inOrder(clocks));
     const logAheadMs = Math.round((this.#ts ?? 0) - Math.max(...clocks.values()));

@@ -76,12 +76,12 @@ export class FrameOutbox {
       if (this.#asked.get(to) === frame.epoch) return;
       this.#asked.set(to, frame.epoch);
     }
-    this.spoke(to);
+    this.noteSent(to);
     this.#ports.send(to, encodeFrame(this.#clusterTag, frame, this.#ports.linkVersion?.(to)));
   }
 
   /** Notes that any part of the node has sent the peer a frame, which serves as a sign of life. */
-  spoke(to: NodeId): void {
+  noteSent(to: NodeId): void {
     this.#spokeAt.set(to, this.#ticks);
   }
 

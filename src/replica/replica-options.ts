@@ -20,7 +20,7 @@ import type { CommandResult } from '../state/results.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { HistoryRecord } from '../tasks/history-records.ts';
 import type { ClusterState } from '../state/state.ts';
-import type { Guard } from './guarded/guard.ts';
+import type { CertificateGuard } from './guarded/certificate-guard.ts';
 import type { NodeKeys } from './audit/log-head.ts';
 import type { FrameOutbox, OutboxPorts } from './outbox.ts';
 
@@ -77,7 +77,7 @@ export interface ReplicaOptions extends QueueLimits {
    */
   readonly readMode: 'safe' | 'lease';
   /** Verifies guarded entries. Without it there are none, and membership changes need no certificate. */
-  readonly guard?: Guard | undefined;
+  readonly guard?: CertificateGuard | undefined;
   /** Blocks the end of an upgrade: the cluster's state version doesn't rise while this is set. */
   readonly holdUpgrade?: boolean | undefined;
   /** As leader, this node lets a pause of the whole cluster count towards the timeouts of attempts. */
@@ -111,7 +111,7 @@ interface RecordKeeper {
 /** The timer that calls `Replica.tick`. It lets a calm node doze, and so needs to know what happens. */
 export interface TickTimer {
   /** Something other than a heartbeat has happened, so ticks must come at their full rate. */
-  stir(): void;
+  wake(): void;
   /** The whole ticks of a doze that have passed since the last call. */
   takeOwedTicks(): number;
   /** The turn of a tick is over. */

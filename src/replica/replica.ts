@@ -11,14 +11,14 @@ import type { StoredState } from '../storage/store.ts';
 import type { Frame } from '../wire/frames.ts';
 import { Applier, type ApplierListener } from './applier.ts';
 import { Divergence } from './audit/divergence.ts';
-import { type BadGuard, Door } from './liars/door.ts';
-import type { Guard } from './guarded/guard.ts';
+import { type BadGuard, MessageValidator } from './liars/message-validator.ts';
+import type { CertificateGuard } from './guarded/certificate-guard.ts';
 import { GuardedLog } from './guarded/guarded-log.ts';
 import { type Context, type KnownLeader, type RaftView, sendingParts } from './context.ts';
 import { DiskRoom } from './disk-room.ts';
 import { EventLog } from './event-log.ts';
-import { Leader } from './leader/leadership.ts';
-import { Links } from './links.ts';
+import { Leader } from './leader/leader.ts';
+import { HeardPeers } from './heard-peers.ts';
 import { firstIdOf } from './question-ids.ts';
 import { Liveness } from './work/liveness.ts';
 import { pinged } from './outbox.ts';
@@ -33,16 +33,16 @@ import {
 import { readFrame } from './read-frame.ts';
 import { Claims } from './work/claims.ts';
 import { Deliveries } from './work/deliveries.ts';
-import { Pipeline } from './requests/pipeline.ts';
-import { Questions } from './requests/questions.ts';
+import { CommandPipeline } from './requests/command-pipeline.ts';
+import { LeaderQuestions } from './requests/leader-questions.ts';
 import { Reads } from './requests/reads.ts';
 import { Requests } from './requests/requests.ts';
 import { LogScrub } from './snapshots/log-scrub.ts';
 import { SnapshotKeeper } from './snapshots/snapshots.ts';
 import { StateRepair } from './snapshots/state-repair.ts';
-import { Pulse } from './work/pulse.ts';
+import { HeartbeatRelay } from './work/heartbeat-relay.ts';
 import { TaskProgress } from './work/task-progress.ts';
-import { Turns } from './turns.ts';
+import { TurnScheduler } from './turn-scheduler.ts';
 import { countRejected } from '../state/batch-results.ts';
 import { firstIn } from '../state/commands.ts';
 
@@ -58,7 +58,7 @@ import { firstIn } from '../state/commands.ts';
 export class Replica {
   readonly id: NodeId;
   readonly liveness: Liveness;
-  readonly links: Links;
+  readonly links: HeardPeers;
   readonly room: DiskRoom;
   readonly events: EventLog;
   readonly counters: ReplicaCounters;
@@ -70,22 +70,22 @@ export class Replica {
   readonly scrub: LogScrub;
   readonly repair: StateRepair;
   /** The epochs that this node has verified; undefined in a cluster without certificates. */
-  readonly guard: Guard | undefined;
+  readonly guard: CertificateGuard | undefined;
   readonly #context: Context;
   readonly #leader: KnownLeader;
   readonly #inbox: Inbox<NodeId>;
   readonly #guarded: GuardedLog;
   readonly #applier: Applier;
-  readonly #door: Door;
-  readonly #pipeline: Pipeline;
-  readonly #questions: Questions;
+  readonly #validator: MessageValidator;
+  readonly #pipeline: CommandPipeline;
+  readonly #questions: LeaderQuestions;
   readonly #reads: Reads;
   readonly #claims: Claims;
-  readonly #pulse: Pulse;
+  readonly #heartbeatRelay: HeartbeatRelay;
   #lostLinks: NodeId[] = [];
   /** The tick that the next turn handles. */
   #pending: 'tick' | 'beat' | undefined;
-  #ticksSincePatrol = 0;
+  #ticksSinceMaintenance = 0;
   #hasSentHeartbeat = false;
 
   constructor(options: ReplicaOptions, given: ReplicaPorts, stored: StoredState, state: ClusterState) {
@@ -98,7 +98,7 @@ export class Replica {
     const start = { index: snapshot?.index ?? 0, term: snapshot?.term ?? 0 };
     this.id = id;
     this.guard = guard;
-    this.links = new Links(id, electionTimeoutMs, nowMs);
+    this.links = new HeardPeers(id, electionTimeoutMs, nowMs);
     this.liveness = new Liveness(id, nowMs, this.links.wasWaking);
     this.events = new EventLog(start.index, options.maxEvents);
     const counters = (this.counters = newCounters());
@@ -107,7 +107,7 @@ export class Replica {
     const campaignDelay = (): number => (this.isInstalling ? 1 : (ports.campaignDelay?.() ?? 0));
     const raft = makeRaft(options, { ...ports, random, campaignDelay, hasClients: this.links.hasClients }, stored);
     this.room = new DiskRoom({ ...ports, raft, links: this.links });
-    const turns = new Turns(ports, () => this.#turn());
+    const turns = new TurnScheduler(ports, () => this.#turn());
     this.#guarded = new GuardedLog({ ...ports, guard, raft });
     this.#applier = new Applier({ ...options, guarded: this.#guarded, turns, clock, counters, logger }, this.#listener(), state, start);
     const context: Context = {
@@ -130,15 +130,15 @@ export class Replica {
     if (snapshot !== undefined) raft.snapshotTaken(snapshot);
 
     this.divergence = new Divergence(context, snapshot);
-    this.#door = new Door(context);
-    this.#pipeline = new Pipeline(context, (commands) => this.leadership.preceding(commands));
+    this.#validator = new MessageValidator(context);
+    this.#pipeline = new CommandPipeline(context, (commands) => this.leadership.preceding(commands));
     const first = firstIdOf(random);
-    this.#questions = new Questions(context, first);
+    this.#questions = new LeaderQuestions(context, first);
     this.#reads = new Reads(first, clock);
     const deliveries = new Deliveries(context, this.#pipeline);
     this.#claims = new Claims(context, this.#questions, deliveries);
     this.progress = new TaskProgress(context);
-    this.#pulse = new Pulse(context);
+    this.#heartbeatRelay = new HeartbeatRelay(context);
     this.snapshots = new SnapshotKeeper(context, this.divergence.log, stored.snapshot);
     this.scrub = new LogScrub(context, this.snapshots);
     const parts = {
@@ -148,7 +148,7 @@ export class Replica {
       claims: this.#claims,
       deliveries,
       progress: this.progress,
-      pulse: this.#pulse,
+      heartbeatRelay: this.#heartbeatRelay,
       divergence: this.divergence,
       snapshots: this.snapshots,
       applier: this.#applier,
@@ -165,7 +165,7 @@ export class Replica {
   /** In a *beat*, Raft gets the ticks of a doze in place of one, and all that is done once in a heartbeat is due. */
   tick(isBeat = false): void {
     this.#pending = isBeat ? 'beat' : 'tick';
-    this.#context.turns.run(() => this.requests.patrolDuringWrite());
+    this.#context.turns.run(() => this.requests.maintainDuringWrite());
     this.#context.turns.take();
   }
 
@@ -216,8 +216,8 @@ export class Replica {
   }
 
   /** Notes that another part of this node has sent the peer a frame. */
-  spoke(to: NodeId): void {
-    this.#context.outbox.spoke(to);
+  noteSent(to: NodeId): void {
+    this.#context.outbox.noteSent(to);
   }
 
   /** Shortens the wait for the next campaign: this node reaches a majority again. */
@@ -262,7 +262,7 @@ export class Replica {
 
   /** Entries without a valid certificate that leaders tried to have acknowledged here, oldest first. */
   get badGuards(): readonly BadGuard[] {
-    return this.#door.badGuards;
+    return this.#validator.badGuards;
   }
 
   // Turns.
@@ -280,12 +280,12 @@ export class Replica {
     const pending = this.#pending;
     this.#pending = undefined;
     this.#hasSentHeartbeat = false;
-    const isPatrol = pending === 'beat' || (pending === 'tick' && ++this.#ticksSincePatrol >= ticksPerHeartbeat);
+    const isMaintenanceDue = pending === 'beat' || (pending === 'tick' && ++this.#ticksSinceMaintenance >= ticksPerHeartbeat);
     if (pending === 'tick') raft.tick();
     if (pending !== undefined) this.#onTick(nowMs);
-    if (isPatrol) this.#patrol(nowMs);
+    if (isMaintenanceDue) this.#maintain(nowMs);
     this.#work(nowMs);
-    if (this.snapshots.hasNews || isPatrol) this.snapshots.maybeTake();
+    if (this.snapshots.hasNews || isMaintenanceDue) this.snapshots.maybeTake();
     if (pending !== undefined) {
       // The next beat is a heartbeat away, so in a beat each peer gets a frame.
       outbox.ping(pinged(this.id, members(raft.configuration), raft.configuration.voters), pending === 'beat' ? 1 : ticksPerHeartbeat);
@@ -300,7 +300,7 @@ export class Replica {
     for (let owed = ticker?.takeOwedTicks() ?? 0; owed > 0; owed--) {
       raft.tick();
       outbox.tick();
-      this.#ticksSincePatrol++;
+      this.#ticksSinceMaintenance++;
     }
   }
 
@@ -327,7 +327,7 @@ export class Replica {
   #begin(ready: Ready): void {
     const { turns, outbox, store, ticker } = this.#context;
     const { hardState, entries, snapshotChunk } = ready;
-    if (hardState !== undefined || entries.length + ready.committedEntries.length > 0 || !ready.messages.every(isSentBeat)) ticker?.stir();
+    if (hardState !== undefined || entries.length + ready.committedEntries.length > 0 || !ready.messages.every(isSentBeat)) ticker?.wake();
     for (const { to, message } of ready.messages) {
       outbox.raft(to, message);
       this.#hasSentHeartbeat ||= message.type === 'Heartbeat';
@@ -367,7 +367,7 @@ export class Replica {
   /** Sends the rest of a Ready, once it is durable. */
   #finish(ready: Ready): void {
     for (const { to, message } of ready.messagesAfterSave) {
-      if (to === this.id) this.#door.step(to, message);
+      if (to === this.id) this.#validator.step(to, message);
       else this.#context.outbox.raft(to, message);
     }
   }
@@ -379,13 +379,13 @@ export class Replica {
     if (frame === undefined) return;
     this.links.heard(from, nowMs);
     if (from === this.#leader.id) this.#leader.heardMs = nowMs;
-    if (!isRoutine(frame)) this.#context.ticker?.stir();
+    if (!isRoutine(frame)) this.#context.ticker?.wake();
     switch (frame.kind) {
       case 'raft':
         this.#context.time.hear(from, frame.unixMs, nowMs);
         this.room.hear(from, frame.shortage);
         if (frame.election !== undefined) this.#context.elections.hear(from, frame.election);
-        for (const message of frame.messages) this.#door.step(from, message);
+        for (const message of frame.messages) this.#validator.step(from, message);
         // If they have deposed this node, it must not answer the next frames as the leader.
         if (this.isServing) this.#noticeLeader(nowMs);
         if (frame.messages.at(-1)?.type === 'InstallSnapshot') this.#inbox.endTurn();
@@ -403,7 +403,7 @@ export class Replica {
         this.#claims.onTick();
         return;
       case 'heads':
-        this.#door.onHeads(from, frame.heads);
+        this.#validator.onHeads(from, frame.heads);
         return this.divergence.onHeads(from, frame.heads, frame.audited);
       case 'ping':
         return;
@@ -411,7 +411,7 @@ export class Replica {
         if (from === this.#leader.id) this.progress.learn(frame.tasks);
         return;
       case 'alive':
-        return this.#pulse.learn(from, frame, nowMs);
+        return this.#heartbeatRelay.learn(from, frame, nowMs);
     }
   }
 
@@ -425,20 +425,20 @@ export class Replica {
     this.divergence.onTick(nowMs);
     this.#claims.onTick();
     this.progress.flush();
-    this.#pulse.flush();
+    this.#heartbeatRelay.flush();
     for (const context of this.#reads.onTick(nowMs, electionTimeoutMs / 2)) raft.readIndex(context);
   }
 
   /** The work of once in a heartbeat. */
-  #patrol(nowMs: number): void {
+  #maintain(nowMs: number): void {
     const { raft, time, elections } = this.#context;
-    this.#ticksSincePatrol = 0;
-    this.requests.patrol(nowMs);
-    this.leadership.patrol(nowMs);
-    this.repair.patrol();
-    this.scrub.patrol(nowMs);
-    elections.patrol();
-    if (this.isServing) time.patrol(raft.configuration.voters);
+    this.#ticksSinceMaintenance = 0;
+    this.requests.maintain(nowMs);
+    this.leadership.maintain(nowMs);
+    this.repair.maintain();
+    this.scrub.maintain(nowMs);
+    elections.maintain();
+    if (this.isServing) time.maintain(raft.configuration.voters);
     this.requests.failMinority();
   }
 

@@ -84,10 +84,10 @@ function carryOut(context: ApplyContext, command: ApprovedAction): CommandOutcom
 }
 
 /** Changes the state as approved. */
-type Deed = () => void;
+type Effect = () => void;
 
 /** Returns the function that carries out a new decision, or the reason why it can't be carried out. */
-function deedOf(context: ApplyContext, { payload, notAfterMs, ...approved }: ApprovedAction): Deed | CommandOutcome {
+function deedOf(context: ApplyContext, { payload, notAfterMs, ...approved }: ApprovedAction): Effect | CommandOutcome {
   const { decisions, ts } = context;
   const { kind, subject } = approved;
   if (decisions.isForgotten(approved))
@@ -109,7 +109,7 @@ function deedOf(context: ApplyContext, { payload, notAfterMs, ...approved }: App
 
 const restOf = (subject: string, prefix: string): string => (subject.startsWith(prefix) ? subject.slice(prefix.length) : '');
 
-function unlock({ version, secrets, ts }: ApplyContext, name: string, payload: string, proposal: string): Deed | CommandOutcome {
+function unlock({ version, secrets, ts }: ApplyContext, name: string, payload: string, proposal: string): Effect | CommandOutcome {
   // A state from a dishonest leader may have a secret without a name, which would answer to every malformed subject.
   const secret = name === '' ? undefined : secrets.get(name);
   if (secret === undefined) return refused('not_found', `there is no secret ${JSON.stringify(name)}; the subject is secret:NAME`);
@@ -176,7 +176,7 @@ const isTextOrNone = (value: unknown): value is string | undefined => value === 
 
 const isCount = (value: unknown): value is number => typeof value === 'number' && Number.isSafeInteger(value) && value >= 1;
 
-function approveTask(context: ApplyContext, id: string, payload: string, proposal: string): Deed | CommandOutcome {
+function approveTask(context: ApplyContext, id: string, payload: string, proposal: string): Effect | CommandOutcome {
   const task = isTaskId(id) ? context.tasks.record(taskId(id)) : undefined;
   if (task === undefined) return unknownTask(id);
   if (task.state !== 'blocked' || task.extras?.asked === undefined) return wrongState(task);
@@ -186,7 +186,7 @@ function approveTask(context: ApplyContext, id: string, payload: string, proposa
 }
 
 /** Ends a task regardless of its holder. The holder's later commands carry a stale fence. */
-function endTask(context: ApplyContext, id: string, payload: string): Deed | CommandOutcome {
+function endTask(context: ApplyContext, id: string, payload: string): Effect | CommandOutcome {
   const task = isTaskId(id) ? context.tasks.record(taskId(id)) : undefined;
   if (task === undefined) return unknownTask(id);
   if (isTerminal(task.state)) return wrongState(task);

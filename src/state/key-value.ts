@@ -3,7 +3,7 @@ import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { sessionPrefix } from '../core/session-keys.ts';
 import { SteadyMap } from '../core/steady-map.ts';
-import { Former, type Frozen } from '../registry/former.ts';
+import { CopyOnWriteViews, type Frozen } from '../registry/copy-on-write-views.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 
 /** A key with its current value. Immutable: a write creates a new entry. */
@@ -29,7 +29,7 @@ export const touchMismatch = (found: Pick<KeyEntry, 'version'> | undefined, ifVe
 export class KeyValue {
   readonly #entries = new SteadyMap<string, KeyEntry>();
   readonly #order = new SortedList<string>((a, b) => (a < b ? -1 : a > b ? 1 : 0));
-  readonly #former = new Former<string, KeyEntry>();
+  readonly #copyOnWrite = new CopyOnWriteViews<string, KeyEntry>();
   readonly #expiring = new SteadyMap<string, true>();
   #text = 0;
   #keyText = 0;
@@ -89,7 +89,7 @@ export class KeyValue {
 
   /** The entries at this moment, in order. The view doesn't change until it is released. */
   freeze(): Frozen<KeyEntry> {
-    return this.#former.freeze(this.#order.freeze(), (key) => this.#entry(key));
+    return this.#copyOnWrite.freeze(this.#order.freeze(), (key) => this.#entry(key));
   }
 
   #entry(key: string): KeyEntry {
@@ -108,7 +108,7 @@ export class KeyValue {
       if (key.startsWith(sessionPrefix)) this.#sessions++;
     } else {
       this.#text += value.length - before.value.length;
-      this.#former.keep(key, () => before);
+      this.#copyOnWrite.keep(key, () => before);
     }
     this.#entries.set(key, ttlMs === undefined ? { key, value, version } : { key, value, version, ttlMs });
     if (ttlMs !== undefined) this.#expiring.set(key, true);
@@ -117,7 +117,7 @@ export class KeyValue {
 
   /** Only for `apply`. */
   delete(entry: KeyEntry): void {
-    this.#former.keep(entry.key, () => entry);
+    this.#copyOnWrite.keep(entry.key, () => entry);
     this.#entries.delete(entry.key);
     this.#order.delete(entry.key);
     this.#expiring.delete(entry.key);

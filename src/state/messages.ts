@@ -1,6 +1,6 @@
 import { defined } from '../core/assert.ts';
 import type { AgentId, LogIndex } from '../core/ids.ts';
-import { frozenEntries } from '../registry/former.ts';
+import { frozenEntries } from '../registry/copy-on-write-views.ts';
 
 /** A text that waits until its recipients have read it. */
 export interface AgentMessage {

@@ -2,7 +2,7 @@ import { failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { TransientMap } from '../core/transient-map.ts';
-import { Former, type Frozen } from '../registry/former.ts';
+import { CopyOnWriteViews, type Frozen } from '../registry/copy-on-write-views.ts';
 import { earlierMaxResults, type StateLimits } from '../tasks/limits.ts';
 import { type CommandResult, shortened, weightOfResult } from './results.ts';
 import { Heap } from '../tasks/heap.ts';
@@ -56,7 +56,7 @@ export class Sessions {
   /** In order of last use, to within a second: the first expires next. */
   readonly #sessions = new Map<number, Session>();
   readonly #byNonce = new Map<string, Session>();
-  readonly #former = new Former<Session, Session>();
+  readonly #copyOnWrite = new CopyOnWriteViews<Session, Session>();
   /** The numbers of the results of those sessions whose client has skipped some. Derived. */
   readonly #numbers = new WeakMap<Session, Heap<number>>();
   #results = 0;
@@ -113,7 +113,7 @@ export class Sessions {
 
   /** The sessions at this moment, in order of last use. The view doesn't change until it is released. */
   freeze(): Frozen<Session> {
-    return this.#former.freeze([...this.#sessions.values()], (session) => session);
+    return this.#copyOnWrite.freeze([...this.#sessions.values()], (session) => session);
   }
 
   // Changes, only for `apply`.
@@ -236,7 +236,7 @@ export class Sessions {
   }
 
   #keep(session: Session): void {
-    this.#former.keep(session, () => ({ ...session, results: new TransientMap(session.results) }));
+    this.#copyOnWrite.keep(session, () => ({ ...session, results: new TransientMap(session.results) }));
   }
 
   #touch(session: Session, ts: number): void {

@@ -19,7 +19,7 @@ import {
   type Head,
   type VoteLedger,
 } from './records.ts';
-import { checkSnapshot, type Placed, type Recovered } from './recovery.ts';
+import { checkSnapshot, type EntryPosition, type Recovered } from './recovery.ts';
 import { runRoutine } from './routine.ts';
 import { Damage, damaged, StorageError } from './storage-error.ts';
 import type { Checkable, Done, RaftStore, SaveBatch, VoteChange, VoteStore } from './store.ts';
@@ -88,7 +88,7 @@ interface Current {
 export class DurableStore implements RaftStore, VoteStore, Checkable {
   readonly #directory: string;
   readonly #engine: StorageEngine;
-  readonly #log: StoredLog<Placed>;
+  readonly #log: StoredLog<EntryPosition>;
   readonly #votes: VoteLedger;
   #head: Head;
   #headChecksum: number;
@@ -442,12 +442,12 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
     this.#engine.removeFile(snapshotFile(id), () => undefined);
   }
 
-  #append(place: Placed): void {
+  #append(place: EntryPosition): void {
     this.#log.append(place);
     this.#logBytes += place.bytes;
   }
 
-  #forget(places: readonly Placed[]): void {
+  #forget(places: readonly EntryPosition[]): void {
     for (const place of places) this.#logBytes -= place.bytes;
   }
 

@@ -6,7 +6,7 @@ import { callbackify } from 'node:util';
 import { emptyBytes } from '../core/bytes.ts';
 import { codeOf } from '../core/errors.ts';
 import type { AppendOptions } from './engine.ts';
-import { targetOf } from './places.ts';
+import { targetOf } from './links-and-mounts.ts';
 import type { SmallFiles } from './start-files.ts';
 import { Damage, StorageError } from './storage-error.ts';
 
@@ -143,7 +143,7 @@ export const readPartAtRest = (path: string, offset: number, length: number): Pr
 
 async function readSnapshot(read: () => Promise<Uint8Array>): Promise<Uint8Array> {
   try {
-    return await patiently('the current snapshot', read);
+    return await readWithRetries('the current snapshot', read);
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return emptyBytes;
     throw error;
@@ -207,7 +207,7 @@ const pausesMs = [50, 200, 1000];
  * Retries a read that fails with an I/O error, which may be a short fault of a network volume. If it stays unreadable,
  * throws Damage.
  */
-export async function patiently<T>(what: string, read: () => Promise<T>): Promise<T> {
+export async function readWithRetries<T>(what: string, read: () => Promise<T>): Promise<T> {
   for (const pauseMs of pausesMs) {
     try {
       return await read();
@@ -227,7 +227,7 @@ export async function patiently<T>(what: string, read: () => Promise<T>): Promis
  */
 export async function readReadable(path: string): Promise<Buffer> {
   try {
-    return await patiently(path, () => readFile(path));
+    return await readWithRetries(path, () => readFile(path));
   } catch (error) {
     if (!(error instanceof Damage)) throw error;
     return withFile(path, 'r', async (file) => readSectors((await file.stat()).size, (into, at) => file.read(into, 0, into.length, at)));

@@ -2,13 +2,13 @@ import { link, mkdir, open as openFile, readdir, readFile, rm, stat } from 'node
 import { dirname, join } from 'node:path';
 import { Level } from 'level';
 import { codeOf } from '../core/errors.ts';
-import { isUnreadable, patiently, syncPath } from './files.ts';
+import { isUnreadable, readWithRetries, syncPath } from './files.ts';
 import { GuardFiles, readGuardFiles } from './guard-files.ts';
 import { decodeSlots } from './guard.ts';
 import { type Database, LevelEngine, openLevel, snapshotsDirectory } from './level-engine.ts';
 import { checkList, checkTables } from './leveldb-files.ts';
 import { type OpenedStore, type OpenOptions, openStore } from './opening.ts';
-import { isPlaced } from './places.ts';
+import { isLinkOrMount } from './links-and-mounts.ts';
 import { promiseOf } from './routine.ts';
 import { Damage, damaged, StorageError } from './storage-error.ts';
 
@@ -54,7 +54,7 @@ const databaseFile = /^CURRENT$|^MANIFEST-|\.(log|ldb)$/;
 async function unreadableIn(path: string): Promise<Damage | undefined> {
   for (const name of await filesIn(path).catch(() => [])) {
     if (!databaseFile.test(name)) continue;
-    const found = await patiently(`the file db/${name}`, () => readFile(join(path, name))).catch((error: unknown) => error);
+    const found = await readWithRetries(`the file db/${name}`, () => readFile(join(path, name))).catch((error: unknown) => error);
     if (found instanceof Damage) return found;
   }
   return undefined;
@@ -164,7 +164,7 @@ export async function lockDirectory(dataDir: string): Promise<() => Promise<void
     if (isLocked(error)) throw cannotOpen(dataDir, error);
     // It holds no data, so a damaged one is replaced.
     try {
-      const parts = (await isPlaced(path)) ? (await filesIn(path)).filter((name) => databaseFile.test(name)) : ['.'];
+      const parts = (await isLinkOrMount(path)) ? (await filesIn(path)).filter((name) => databaseFile.test(name)) : ['.'];
       for (const name of parts) await rm(join(path, name), { recursive: true, force: true });
       return await openLock(path);
     } catch (again) {

@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { concatBytes, emptyBytes } from '../core/bytes.ts';
 import { codeOf } from '../core/errors.ts';
-import { patiently, readPastCache, writeAgain } from './files.ts';
+import { readWithRetries, readPastCache, writeAgain } from './files.ts';
 import { Damage } from './storage-error.ts';
 
 // LevelDB trusts its tables: after a flipped byte in an index it reads outside of blocks and aborts the whole process.
@@ -26,7 +26,7 @@ type Rest = (bytes: number) => Promise<void>;
 export async function checkTables(path: string, read: (path: string) => Promise<Uint8Array> = readFile, rest?: Rest): Promise<void> {
   for (const [number, size] of (await filesInUse(path)).tables) {
     const name = fileName(number, 'ldb');
-    const bytes = await unlessGone(() => patiently(`the file db/${name}`, () => read(join(path, name))));
+    const bytes = await unlessGone(() => readWithRetries(`the file db/${name}`, () => read(join(path, name))));
     if (bytes === undefined) {
       // A running database merges tables.
       if (!(await filesInUse(path)).tables.has(number)) continue;
@@ -85,7 +85,7 @@ async function checkFiles(path: string, read: (path: string) => Promise<Uint8Arr
   const { log } = await filesInUse(path);
   const names = (await unlessGone(() => readdir(path))) ?? [];
   for (const name of names.filter(isLog)) {
-    const bytes = await unlessGone(() => patiently(`the file db/${name}`, () => read(join(path, name))));
+    const bytes = await unlessGone(() => readWithRetries(`the file db/${name}`, () => read(join(path, name))));
     try {
       for (const record of logRecords(bytes ?? emptyBytes)) await rest(record.length);
     } catch (error) {

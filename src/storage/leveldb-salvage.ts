@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { patiently, readReadable } from './files.ts';
+import { readWithRetries, readReadable } from './files.ts';
 import {
   type BlockHandle,
   blockTrailerBytes,
@@ -46,7 +46,7 @@ export async function changesInFile(path: string): Promise<Iterable<Change>> {
 /** True if a log in `path` has intact data after damage. LevelDB would drop some of it, and then delete the log. */
 export async function hasGapInLog(path: string): Promise<boolean> {
   for (const name of (await readdir(path)).filter((each) => each.endsWith('.log'))) {
-    const bytes = await patiently(`the file db/${name}`, () => readFile(join(path, name)));
+    const bytes = await readWithRetries(`the file db/${name}`, () => readFile(join(path, name)));
     for (const { isAfterGap } of fragmentsOf(bytes)) if (isAfterGap) return true;
   }
   return false;

@@ -5,7 +5,7 @@ import { mkdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { codeOf } from '../core/errors.ts';
 import { syncPath, writeDurably } from './files.ts';
-import { isPlaced, targetOf } from './places.ts';
+import { isLinkOrMount, targetOf } from './links-and-mounts.ts';
 import { copyReadable, filesOf } from './store-copy.ts';
 
 /** The file by which LevelDB finds all others. */
@@ -16,14 +16,14 @@ const statOf = (path: string) => stat(path).catch((error: unknown) => (codeOf(er
 /** False if the database is missing or has been moved out, and until the next one has been moved in as a whole. */
 export async function isDatabaseIn(store: string): Promise<boolean> {
   const path = join(store, 'db');
-  return (await statOf((await isPlaced(path)) ? join(path, current) : path)) !== undefined;
+  return (await statOf((await isLinkOrMount(path)) ? join(path, current) : path)) !== undefined;
 }
 
 /** Moves a part out of the store, if it is there. */
 export async function moveOut(part: string, aside: string): Promise<void> {
   const found = await statOf(part);
   if (found === undefined) return;
-  if (!(await isPlaced(part))) return rename(part, aside);
+  if (!(await isLinkOrMount(part))) return rename(part, aside);
   // In a repeat, the part may have lost files already, or got new ones.
   if ((await statOf(aside)) === undefined) await copyOut(found.isDirectory() ? part : await targetOf(part), aside);
   if (found.isDirectory()) return removeFiles(part);
@@ -44,7 +44,7 @@ async function copyOut(part: string, aside: string): Promise<void> {
 
 /** Moves a part into the store, after `moveOut`. The caller deletes what is left at `fresh`. */
 export async function moveIn(fresh: string, part: string): Promise<void> {
-  if (!(await isPlaced(part))) return rename(fresh, part);
+  if (!(await isLinkOrMount(part))) return rename(fresh, part);
   if (!(await stat(fresh)).isDirectory()) return writeDurably(part, await readFile(fresh));
   await removeFiles(part);
   await copyFiles(

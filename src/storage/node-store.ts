@@ -9,10 +9,10 @@ import { isFailedWrite, openingError, lockDirectory, openLevelStore } from './le
 import { hasGapInLog, hasTwoLists } from './leveldb-salvage.ts';
 import { isDatabaseIn, moveIn, moveOut } from './moves.ts';
 import { lossOf, openIntactPart, type OpenedStore, type Opening, type OpenOptions } from './opening.ts';
-import { isPlaced } from './places.ts';
+import { isLinkOrMount } from './links-and-mounts.ts';
 import type { StoreIdentity } from './records.ts';
 import { markerName, openingIn, openingText, startsName } from './start-files.ts';
-import { Damage, type Kept, mayBeginAnew, StorageError } from './storage-error.ts';
+import { Damage, type SalvagedState, mayBeginAnew, StorageError } from './storage-error.ts';
 import { copyStore, startBytes } from './store-copy.ts';
 
 interface NodeStoreOptions {
@@ -74,7 +74,7 @@ async function openLocked(
 ): Promise<OpenedStore> {
   const directory = join(dataDir, 'store');
   const marker = join(dataDir, markerName);
-  const open = async (kept?: Kept): Promise<OpenedStore> => {
+  const open = async (kept?: SalvagedState): Promise<OpenedStore> => {
     const { hadStore, last } = await readMarker(marker);
     await tryOnCopy({ directory, identity, last }, isAlone);
     const rejoining = lossOf(hadStore || mustHaveStore, isAlone && !awaitsMembers, nonce, awaitsFounders);
@@ -245,7 +245,7 @@ function markedWhenFilled(store: OpenedStore['store'], mark: () => Promise<void>
 /** True if the store can't be renamed, because it or a part of it is a mount or a symbolic link. */
 export async function staysInPlace(directory: string): Promise<boolean> {
   const parts = (await readdir(directory)).filter(isOfStore).map((name) => join(directory, name));
-  return (await Promise.all([directory, ...parts].map(isPlaced))).includes(true);
+  return (await Promise.all([directory, ...parts].map(isLinkOrMount))).includes(true);
 }
 
 /** A mount may hold more: the store from before a recovery, or directories of its file system that can't be moved. */
@@ -268,13 +268,13 @@ async function moveContents(directory: string): Promise<string> {
 }
 
 /** The intact part of a damaged store, if there is one. */
-const keptOf = (error: unknown): Kept | undefined =>
+const keptOf = (error: unknown): SalvagedState | undefined =>
   error instanceof StorageError && error.cause instanceof Damage ? error.cause.kept : undefined;
 
 interface Repaired {
   /** True if a copy with every record waits to replace the store. */
   readonly isWhole?: boolean;
-  readonly kept?: Kept | undefined;
+  readonly kept?: SalvagedState | undefined;
 }
 
 /**

@@ -34,7 +34,7 @@ import {
   VoteReader,
 } from './recovery.ts';
 import { call, type Routine } from './routine.ts';
-import { Damage, type Kept, StorageError } from './storage-error.ts';
+import { Damage, type SalvagedState, StorageError } from './storage-error.ts';
 import type { Checkable, RaftStore, StoredState, VoteRecord, VoteStore } from './store.ts';
 
 export interface OpenOptions {
@@ -45,7 +45,7 @@ export interface OpenOptions {
   /** `rejoining` of a store that is created here (see `HardState`); by default 0. */
   readonly rejoining?: number;
   /** The intact part of a damaged store. The new store continues from it, and `rejoining` is the number of the loss. */
-  readonly kept?: Kept | undefined;
+  readonly kept?: SalvagedState | undefined;
   /** The last opening that the node knows of. An older store is rejected as damaged. */
   readonly last?: Opening | undefined;
 }
@@ -225,7 +225,7 @@ function* check(engine: StorageEngine, stored: StoredHead, last: Opening | undef
 }
 
 /** The intact part of a store with damaged entries: its head, and the votes if they match the head. */
-function* keptOf(engine: StorageEngine, head: Head): Routine<Kept | undefined> {
+function* keptOf(engine: StorageEngine, head: Head): Routine<SalvagedState | undefined> {
   const { hardState, last } = head;
   if (hardState.rejoining > 0 || head.votes === undefined) return undefined;
   const votes = new VoteReader();

@@ -21,7 +21,7 @@ import { Damage } from './storage-error.ts';
 import type { VoteRecord } from './store.ts';
 
 /** An entry's position and the chain up to it, without its data. */
-export interface Placed extends ChainPoint {
+export interface EntryPosition extends ChainPoint {
   readonly count: number;
   readonly bytes: number;
 }
@@ -32,7 +32,7 @@ export interface Recovered {
   readonly headChecksum: number;
   readonly snapshot: SnapshotHead | undefined;
   readonly entries: readonly Entry[];
-  readonly places: readonly Placed[];
+  readonly places: readonly EntryPosition[];
   readonly votes: readonly VoteRecord[];
   readonly ledger: VoteLedger;
   /** Obsolete keys: compacted entries, records of old snapshots, and all chunks, which belong in files now. */
@@ -194,7 +194,7 @@ export function readSnapshot(head: Head, record: Uint8Array | undefined): Snapsh
 /** Follows the chain from the head's base to its end. */
 export class LogReader {
   readonly entries: Entry[] = [];
-  readonly places: Placed[] = [];
+  readonly places: EntryPosition[] = [];
   readonly #head: Head;
   #at: ChainPoint;
 

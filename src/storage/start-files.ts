@@ -45,7 +45,7 @@ export interface Start {
  * so that it survives the loss of the store.
  *
  * An old copy of the file would repeat numbers. So the number is never less than the hours since 1970. If that isn't
- * enough, the other nodes notice (`forsakeCopy`).
+ * enough, the other nodes notice (`markAsOlderCopy`).
  *
  * @returns Also the number of the last start that linked. Another one above it was made by a node with later files.
  * @throws Error if the file has no valid number.
@@ -70,7 +70,7 @@ export const countBoot = (files: SmallFiles, boot: number): Routine<undefined> =
  * Prepares the next start of a node whose files were put back from a copy. It gets a number higher than `last`. It
  * treats the store as lost if other nodes can repair it: the node has forgotten votes and acknowledgements.
  */
-export function* forsakeCopy(files: SmallFiles, last: number, canBeRepaired: boolean): Routine<void> {
+export function* markAsOlderCopy(files: SmallFiles, last: number, canBeRepaired: boolean): Routine<void> {
   const opening = openingIn(yield* read(files, markerName));
   // First: with the new number alone, a crash here would hide from the next start that the store is old.
   if (canBeRepaired && opening !== undefined) yield* write(files, markerName, openingText({ ...opening, boot: opening.boot + 1 }));

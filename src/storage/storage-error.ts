@@ -29,11 +29,11 @@ export const damaged = (directory: string, found: string, cause?: unknown): Stor
 export class Damage extends Error {
   override readonly name = 'Damage';
   /** The intact part, if only entries or the snapshot are damaged. */
-  kept: Kept | undefined;
+  kept: SalvagedState | undefined;
 }
 
 /** The state that a node needs to keep voting: its own promises and the end of its log. */
-export interface Kept {
+export interface SalvagedState {
   readonly hardState: HardState;
   readonly votes: readonly VoteRecord[];
 }

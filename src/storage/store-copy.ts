@@ -1,7 +1,7 @@
 import { access, constants, cp, mkdir, readdir, readFile, realpath, rm, stat, statfs, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf } from '../core/errors.ts';
-import { isUnreadable, patiently, readReadable, syncPath } from './files.ts';
+import { isUnreadable, readWithRetries, readReadable, syncPath } from './files.ts';
 import { openLevel, snapshotsDirectory } from './level-engine.ts';
 import { intactChanges } from './leveldb-salvage.ts';
 import { StorageError } from './storage-error.ts';
@@ -58,7 +58,7 @@ export async function copyStore(directory: string, copy: string, { isRebuilt, is
 
 /** For a guard file. With zeros in it, a copy that lacks the last write would pass for one with every record. */
 async function copyWhole(from: string, to: string): Promise<void> {
-  await writeFile(to, await patiently(from, () => readFile(from)), { mode: 0o600 });
+  await writeFile(to, await readWithRetries(from, () => readFile(from)), { mode: 0o600 });
 }
 
 export async function copyReadable(from: string, to: string): Promise<void> {

@@ -5,7 +5,7 @@ import { SteadyMap } from '../core/steady-map.ts';
 import { AgingMap } from '../core/aging-map.ts';
 import { streaksOf } from '../core/streaks.ts';
 import { byText } from '../core/text-order.ts';
-import { Former, type Frozen } from '../registry/former.ts';
+import { CopyOnWriteViews, type Frozen } from '../registry/copy-on-write-views.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { isRowOf, type StoredBatch } from './batches.ts';
 import { owesCleanUp } from './clean-ups.ts';
@@ -135,7 +135,7 @@ export class TaskTable {
   readonly #races = new SortedList<StoredTask>(byTurn);
   /** Ended tasks whose clean-up tasks wait for a `Tick`. */
   readonly #owing = inOrder();
-  readonly #former = new Former<StoredTask, StoredTask>();
+  readonly #copyOnWrite = new CopyOnWriteViews<StoredTask, StoredTask>();
   #nowTs = 0;
   #live = 0;
   #liveText = 0;
@@ -386,7 +386,7 @@ export class TaskTable {
 
   /** The tasks at this moment, in order of creation. The view doesn't change until it is released. */
   freeze(): Frozen<StoredTask> {
-    return this.#former.freeze(this.#all.freeze(), (task) => task);
+    return this.#copyOnWrite.freeze(this.#all.freeze(), (task) => task);
   }
 
   // Changes, only for `apply`.
@@ -432,7 +432,7 @@ export class TaskTable {
 
   #rewrite(run: Run, changes: TaskChanges, { firstFence, results }: OwnChanges): void {
     const [first] = run;
-    if (this.#former.isViewed) for (const task of run) this.#former.keep(task, () => new StoredTask(task, task.shared));
+    if (this.#copyOnWrite.isViewed) for (const task of run) this.#copyOnWrite.keep(task, () => new StoredTask(task, task.shared));
     const { shared, extras } = first.with(changes);
     assert(run.length === 1 || extras === first.extras, 'extras change task by task');
     first.extras = extras;

@@ -28,8 +28,8 @@ import { defaultQueue, isSuspect, namedAgentOf, type Task } from './task.ts';
 import { isOpenPrompt, type Taker, unsuitedKindsFor, type WorkerKind, workerKindOf } from './worker-kinds.ts';
 
 /** From so many different requirements on, a round first finds out which types any free agent takes. */
-const manyCrowds = 32;
-/** Places in pools after which a round is spent, unless it has examined so many agents that one crowd needs more. */
+const manyCandidateSets = 32;
+/** Places in pools after which a round is spent, unless it has examined so many agents that one set of candidates needs more. */
 const maxPooled = 2 ** 18;
 /** The most types that the claims of an agent name at one node. */
 const maxTypes = 64;
@@ -72,7 +72,7 @@ interface Asking extends FreeAgent {
 type Members = ReadonlyMap<string | undefined, readonly Asking[]>;
 
 /** The free agents that satisfy the same requirements. All groups with these requirements share them. */
-interface Crowd {
+interface CandidateSet {
   readonly members: Members;
   /** By strategy and type. Each is made when the first such task has its turn. */
   readonly pools: Map<string, Pool>;
@@ -97,7 +97,7 @@ export class Workers {
   /** By the signature and the source of a task. */
   readonly #unsuited = new Map<string, ReadonlySet<WorkerKind>>();
   /** None is dropped during the round: `schedule` allows for making each once. */
-  readonly #crowds = new Map<string, Crowd>();
+  readonly #candidateSets = new Map<string, CandidateSet>();
   /** All free agents, by type. Tells which types none of them takes, once there are many requirements or lanes. */
   #asked: Members | undefined;
   /** Total of free slots of the known workers. */
@@ -181,7 +181,7 @@ export class Workers {
       if (worker?.types.some((each) => (each ?? type) === type) === true && isAble(this.#facts.work, group, worker.agent)) pool.add(worker);
       return [pool];
     }
-    if ((this.#asked !== undefined || this.#crowds.size >= manyCrowds) && !this.accept(type)) return [];
+    if ((this.#asked !== undefined || this.#candidateSets.size >= manyCandidateSets) && !this.accept(type)) return [];
     // Queues that no agent names have the same agents.
     const name = `${isSuspect(task)} ${applies} ${this.#facts.work.registry.isNamed(queue) ? queue : ''} ${group.needs}`;
     const admit = (worker: Asking): boolean =>
@@ -189,19 +189,27 @@ export class Workers {
       isMeantFor(this.#facts.work, requires, worker.agent) &&
       mayWorkIn(this.#facts.work, swarm, worker.agent) &&
       stays?.(worker) !== false;
-    const crowd = this.#crowds.getOrInsertComputed(name, () => ({ members: this.#membersOf(requires, swarm, admit), pools: new Map() }));
-    return [type, undefined].flatMap((each) => this.#poolOf(crowd, each, strategy, stays) ?? []);
+    const candidates = this.#candidateSets.getOrInsertComputed(name, () => ({
+      members: this.#membersOf(requires, swarm, admit),
+      pools: new Map(),
+    }));
+    return [type, undefined].flatMap((each) => this.#poolOf(candidates, each, strategy, stays) ?? []);
   }
 
-  #poolOf(crowd: Crowd, type: string | undefined, strategy: StrategyName, stays?: (worker: FreeAgent) => boolean): Pool | undefined {
-    const members = crowd.members.get(type);
+  #poolOf(
+    candidates: CandidateSet,
+    type: string | undefined,
+    strategy: StrategyName,
+    stays?: (worker: FreeAgent) => boolean,
+  ): Pool | undefined {
+    const members = candidates.members.get(type);
     if (members === undefined) return undefined;
     const name = type === undefined ? strategy : `${strategy} ${type}`;
-    const known = crowd.pools.get(name);
+    const known = candidates.pools.get(name);
     if (known !== undefined) return known;
     const pool = new Pool(strategies[strategy], stays);
     for (const worker of members) pool.add(worker);
-    crowd.pools.set(name, pool);
+    candidates.pools.set(name, pool);
     this.#pooled += members.length;
     this.#facts.memory.lookups += members.length;
     return pool;

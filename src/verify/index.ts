@@ -1,6 +1,6 @@
 import { checkCertificate, decodeCertificate, flawText, maxCertificateBytes } from '../byzantine/certificates/certificate.ts';
 import type { VerifySignature } from '../byzantine/crypto.ts';
-import { rememberSignatures } from '../byzantine/certificates/member-notary.ts';
+import { rememberSignatures } from '../byzantine/certificates/member-crypto.ts';
 import { successionAction } from '../byzantine/certificates/epoch-chain.ts';
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import { digestOf } from '../byzantine/digest.ts';

@@ -1,8 +1,8 @@
 import { type ProposalId, proposalLimits } from '../byzantine/proposal.ts';
 import type { Answer, Failure } from '../core/errors.ts';
 import type { Certificates } from './certificates.ts';
-import type { NewVotes } from './new-votes.ts';
-import type { Opinions } from './opinions.ts';
+import type { VoteProposer } from './vote-proposer.ts';
+import type { OwnBallots } from './own-ballots.ts';
 import { type OpenedVote, voteName, type VoteRequest } from './vote-views.ts';
 
 /**
@@ -19,8 +19,8 @@ interface Waiting {
 }
 
 interface BundlerParts {
-  readonly opinions: Opinions;
-  readonly newVotes: NewVotes;
+  readonly ownBallots: OwnBallots;
+  readonly voteProposer: VoteProposer;
   readonly certificates: Certificates;
   /** Runs the job after `ms` milliseconds. */
   readonly defer: (job: () => void, ms: number) => void;
@@ -43,9 +43,9 @@ export class Bundler {
 
   /** Answers once the proposal is durable here, or at once if the request is rejected. */
   add(request: VoteRequest, done: Done): void {
-    const { opinions, newVotes, defer } = this.#parts;
-    if (!opinions.isLeftToMachines(request)) return newVotes.open(request, undefined, done);
-    const refused = newVotes.refusal([request]);
+    const { ownBallots, voteProposer, defer } = this.#parts;
+    if (!ownBallots.isLeftToMachines(request)) return voteProposer.open(request, undefined, done);
+    const refused = voteProposer.refusal([request]);
     if (refused !== undefined) return done({ ok: false, failure: refused });
     const { kind, options, minSupport, timeoutMs, validMs, by } = request;
     // A bundle counts towards the share of one token.
@@ -69,7 +69,7 @@ export class Bundler {
     if (waiting === undefined || (only !== undefined && waiting !== only)) return;
     this.#waiting.delete(terms);
     this.#underWay++;
-    this.#parts.newVotes.openBundle(
+    this.#parts.voteProposer.openBundle(
       waiting.map(({ request }) => request),
       (answer) => {
         if (answer.ok) return this.#onOpened(answer.value, waiting);

@@ -4,10 +4,10 @@ import type { Hashes } from '../byzantine/crypto.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { Proposal, ProposalId } from '../byzantine/proposal.ts';
 import { copyBytes } from '../core/bytes.ts';
-import type { Boot } from './boot.ts';
+import type { BootCounters } from './boot-counters.ts';
 import { CertificateQuota } from './certificate-quota.ts';
-import type { Flush } from './turn.ts';
-import { mayBind, Successions } from './successions.ts';
+import type { TurnChanges } from './turn.ts';
+import { mayBind, MembershipDecisions } from './membership-decisions.ts';
 import { byPolicyChange, certificateChange, forgetByPolicy, forgetCertificate, type StoredVotes } from './vote-records.ts';
 
 /** The most unknown votes to ask for at a time; the oldest are dropped first. */
@@ -23,8 +23,8 @@ export interface Certified {
 
 interface CertificatesParts {
   readonly hashes: Hashes;
-  readonly boot: Boot;
-  readonly flush: Flush;
+  readonly boot: BootCounters;
+  readonly flush: TurnChanges;
   readonly isByPolicy: (proposal: Proposal) => boolean;
   /** Called with each new certificate once it is durable. */
   readonly onAdded: (certificate: Certificate) => void;
@@ -38,8 +38,8 @@ type StoredCertificates = Pick<StoredVotes, 'certificates' | 'byPolicy'>;
  * displace none that people have decided.
  */
 export class Certificates {
-  readonly #flush: Flush;
-  readonly #boot: Boot;
+  readonly #flush: TurnChanges;
+  readonly #boot: BootCounters;
   readonly #hashes: Hashes;
   /** Encoded certificates, oldest first. Decoding all of them would burden the garbage collector. */
   readonly #certificates = new Map<ProposalId, Uint8Array>();
@@ -48,7 +48,7 @@ export class Certificates {
   readonly #quotas = { policy: new CertificateQuota(), people: new CertificateQuota() };
   /** The certificates that were decoded last. The callers of a bundle's items ask for it one after the other. */
   readonly #decoded = new BoundedMap<ProposalId, Certificate>(maxDecoded);
-  readonly successions = new Successions();
+  readonly membershipDecisions = new MembershipDecisions();
   /** Votes that a client asked for and that are unknown here, oldest first. */
   readonly #sought = new BoundedMap<ProposalId, true>(maxSought);
   readonly #isByPolicy: (proposal: Proposal) => boolean;
@@ -166,12 +166,12 @@ export class Certificates {
 
   /** Past epochs have their successors, and their former members can make up any number of others. */
   #note(certificate: Certificate): void {
-    if (certificate.attestation.epoch >= this.#boot.record.epoch) this.successions.note(certificate);
+    if (certificate.attestation.epoch >= this.#boot.record.epoch) this.membershipDecisions.note(certificate);
   }
 
   /**
    * The member whose room a certificate fills. Votes on the members fill none until their epoch has ended, so they are
-   * never deleted: a member may still be bound by one. `Admissions` limits how many there are.
+   * never deleted: a member may still be bound by one. `MembershipVoteAdmission` limits how many there are.
    */
   #payerOf({ proposal: { proposal } }: Certificate): MemberIndex | undefined {
     return mayBind(proposal) && proposal.epoch >= this.#boot.record.epoch ? undefined : proposal.proposer;

@@ -1,4 +1,4 @@
-import type { Notary } from '../byzantine/ballots/witness.ts';
+import type { VoteCrypto } from '../byzantine/ballots/witness.ts';
 import type { Trust } from '../byzantine/certificates/certificate.ts';
 import type { AgreementKey, Hashes, Sign, VerifySignature } from '../byzantine/crypto.ts';
 import type { EpochConfiguration, MemberIndex } from '../byzantine/epoch.ts';
@@ -8,8 +8,8 @@ import type { Logger } from '../core/logger.ts';
 import type { Budgets } from '../intake/budgets.ts';
 import type { Exchange } from '../placement/finding.ts';
 import type { VoteStore } from '../storage/store.ts';
-import type { Boot } from './boot.ts';
-import type { Flush, Pace } from './turn.ts';
+import type { BootCounters } from './boot-counters.ts';
+import type { TurnChanges, AdaptiveTimeouts } from './turn.ts';
 import type { VoteNews } from './vote-views.ts';
 
 export interface VotesOptions {
@@ -61,8 +61,8 @@ export interface VoteContext extends Omit<VotesOptions, 'self'>, Omit<VotePorts,
   readonly self: MemberIndex;
   /** The members, with a check of signatures that a member pays for. */
   readonly trust: Trust;
-  readonly notary: Notary;
-  readonly boot: Boot;
-  readonly flush: Flush;
-  readonly pace: Pace;
+  readonly voteCrypto: VoteCrypto;
+  readonly boot: BootCounters;
+  readonly flush: TurnChanges;
+  readonly pace: AdaptiveTimeouts;
 }

@@ -17,10 +17,10 @@ const askEveryMs = 200;
 const noRoomMs = 1000;
 
 /** A record that belongs to one vote. */
-export type VoteWord = Exclude<FrameRecord, { readonly type: 'proposal' | 'certificate' | 'get' | 'blob' | 'policy' }>;
+export type RecordOfVote = Exclude<FrameRecord, { readonly type: 'proposal' | 'certificate' | 'get' | 'blob' | 'policy' }>;
 
 interface Early {
-  readonly records: { readonly from: MemberIndex; readonly record: VoteWord; readonly bytes: number }[];
+  readonly records: { readonly from: MemberIndex; readonly record: RecordOfVote; readonly bytes: number }[];
   readonly sinceMs: number;
   dueMs: number;
   timesAsked: number;
@@ -44,7 +44,7 @@ export class EarlyRecords {
   }
 
   /** Returns false if the sender's share is full, so that the record is dropped. */
-  add(from: MemberIndex, id: ProposalId, record: VoteWord, nowMs: number): boolean {
+  add(from: MemberIndex, id: ProposalId, record: RecordOfVote, nowMs: number): boolean {
     const bytes = recordBytes + encodeRecord(record).length;
     const held = (this.#bytes[from] ?? 0) + bytes;
     if (held > maxEarlyBytes / this.#bytes.length) return false;

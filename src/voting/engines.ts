@@ -5,17 +5,17 @@ import { encodeCertificate } from '../byzantine/certificates/certificate.ts';
 import { encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
 import { byzantineQuorum } from '../byzantine/quorum.ts';
-import type { Memory, EngineReady } from '../byzantine/ready.ts';
+import type { DurableVoteState, EngineReady } from '../byzantine/ready.ts';
 import { defined } from '../core/assert.ts';
 import { BoundedMap } from '../core/bounded-map.ts';
 import type { Certificates, Certified } from './certificates.ts';
 import type { VoteContext } from './context.ts';
 import type { EarlyRecords } from './early-records.ts';
-import type { EvidenceBook } from './evidence-book.ts';
-import { Expiries, isPaced } from './expiries.ts';
-import type { Instance } from './instance.ts';
+import type { EvidenceStore } from './evidence-store.ts';
+import { ExpiryPacer, isPaced } from './expiry-pacer.ts';
+import type { VoteInstance } from './vote-instance.ts';
 import type { OpenVotes } from './open-votes.ts';
-import { mayBind } from './successions.ts';
+import { mayBind } from './membership-decisions.ts';
 import type { VoteLinks } from './vote-links.ts';
 import { memoryChanges } from './vote-records.ts';
 
@@ -23,7 +23,7 @@ export interface EnginesParts extends VoteContext {
   readonly open: OpenVotes;
   readonly certificates: Certificates;
   readonly early: EarlyRecords;
-  readonly evidence: EvidenceBook;
+  readonly evidence: EvidenceStore;
   readonly links: VoteLinks;
 }
 
@@ -40,7 +40,7 @@ const maxIgnoredMs = 600_000;
 const maxLateBallots = 1000;
 
 interface ToSign {
-  readonly instance: Instance;
+  readonly instance: VoteInstance;
   readonly thing: Signable;
 }
 
@@ -51,11 +51,11 @@ interface ToSign {
 export class Engines {
   readonly #parts: EnginesParts;
   readonly #lateChoices = new BoundedMap<ProposalId, number>(maxLateBallots);
-  readonly #expiries: Expiries;
+  readonly #expiries: ExpiryPacer;
 
   constructor(parts: EnginesParts) {
     this.#parts = parts;
-    this.#expiries = new Expiries(parts.clock);
+    this.#expiries = new ExpiryPacer(parts.clock);
   }
 
   /**
@@ -64,7 +64,7 @@ export class Engines {
    */
   run(): number {
     const { open, flush } = this.#parts;
-    const memories = new Map<Instance, Memory>();
+    const memories = new Map<VoteInstance, DurableVoteState>();
     let votes = 0;
     for (let instances = open.takeTouched(); instances.length > 0; instances = open.takeTouched()) {
       const toSign: ToSign[] = [];
@@ -102,7 +102,7 @@ export class Engines {
     }
   }
 
-  #awaitsItsEnd(instance: Instance, nowMs: number): boolean {
+  #awaitsItsEnd(instance: VoteInstance, nowMs: number): boolean {
     if (instance.isEnding) return false;
     return this.#parts.open.logged.has(instance) ? nowMs >= (instance.engine?.deadlineMs ?? Infinity) : isPaced(instance, nowMs);
   }
@@ -111,7 +111,7 @@ export class Engines {
    * True if a vote's time is up, and so many running members say nothing about it that the rest are no quorum. They may
    * have decided and forgotten it while this node was away. A vote on the members may bind this node, so it stays.
    */
-  #isIgnored({ proposal, engine, heard }: Instance, nowMs: number): boolean {
+  #isIgnored({ proposal, engine, heard }: VoteInstance, nowMs: number): boolean {
     if (engine === undefined || nowMs < engine.deadlineMs || mayBind(proposal.proposal)) return false;
     const { configuration, links, isReachable } = this.#parts;
     const { members } = configuration;
@@ -120,7 +120,7 @@ export class Engines {
   }
 
   /** Frees the room of a vote that can't end here. This node never votes on it again. */
-  #drop(instance: Instance): void {
+  #drop(instance: VoteInstance): void {
     const { open, boot, logger } = this.#parts;
     const { id, proposal } = instance.proposal;
     if (!open.has(id)) return;
@@ -150,14 +150,14 @@ export class Engines {
   }
 
   /** A certificate leaves out ballots that it doesn't need. But a node that took part has seen all that it has. */
-  #noteIfLate({ proposal, choice, engine, ballots }: Instance, { certificate }: Certified): void {
+  #noteIfLate({ proposal, choice, engine, ballots }: VoteInstance, { certificate }: Certified): void {
     const own = engine?.ownBallot?.voter;
     if (choice === undefined || own === undefined || certificate.ballots.some(({ ballot }) => ballot.voter === own)) return;
     if (certificate.ballots.some(({ ballot }) => ballots[ballot.voter] === undefined)) this.#lateChoices.set(proposal.id, choice);
   }
 
   /** Handles an engine's outstanding work. Returns the things to sign. */
-  #obey(instance: Instance, { toSign, messages, evidence, decided, breach }: EngineReady): Signable[] {
+  #obey(instance: VoteInstance, { toSign, messages, evidence, decided, breach }: EngineReady): Signable[] {
     const { id } = instance.proposal;
     for (const { to, message } of messages) this.#parts.links.say(to, id, message);
     for (const lie of evidence) this.#parts.evidence.add(lie);
@@ -193,7 +193,7 @@ export class Engines {
   }
 
   /** Ends the vote if its attestations make a certificate. */
-  #certify(instance: Instance, isLate: boolean): boolean {
+  #certify(instance: VoteInstance, isLate: boolean): boolean {
     if (!this.#parts.open.has(instance.proposal.id)) return true;
     const certificate = instance.certificate(isLate);
     if (certificate === undefined) return false;
@@ -201,7 +201,7 @@ export class Engines {
     return true;
   }
 
-  #remind(instance: Instance, nowMs: number): void {
+  #remind(instance: VoteInstance, nowMs: number): void {
     if (this.#certify(instance, true)) return;
     instance.reminded(nowMs);
     const { links, open } = this.#parts;
@@ -220,7 +220,7 @@ export class Engines {
    * Sends this node's own proposal again to silent members. A member without an opinion sends nothing, and it may not
    * know of the vote.
    */
-  #spread(instance: Instance): boolean {
+  #spread(instance: VoteInstance): boolean {
     const { self, links, open } = this.#parts;
     const { proposal, heard, reminders } = instance;
     if (proposal.proposal.proposer !== self || reminders > maxSpreads || open.logged.has(instance)) return false;

@@ -1,13 +1,13 @@
-import type { Motion } from '../byzantine/ballots/ballot.ts';
+import type { ProposalFacts } from '../byzantine/ballots/ballot.ts';
 import { type Digest, digestOf } from '../byzantine/digest.ts';
 import { Engine } from '../byzantine/engine.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId, SignedProposal } from '../byzantine/proposal.ts';
-import { emptyMemory, type Memory } from '../byzantine/ready.ts';
+import { emptyVoteState, type DurableVoteState } from '../byzantine/ready.ts';
 import { emptyBytes } from '../core/bytes.ts';
-import { Room } from '../intake/room.ts';
+import { SharedCapacity } from '../intake/shared-capacity.ts';
 import type { VoteContext } from './context.ts';
-import { Instance } from './instance.ts';
+import { VoteInstance } from './vote-instance.ts';
 import {
   deadlineChange,
   forgetInstance,
@@ -37,16 +37,16 @@ export class OpenVotes {
   /** The proposals that have room here, and whose votes have not begun. */
   readonly waiting: WaitingProposals;
   readonly #context: VoteContext;
-  readonly #instances = new Map<ProposalId, Instance>();
+  readonly #instances = new Map<ProposalId, VoteInstance>();
   readonly #byProposer: number[];
   /** Votes by the digests of their payloads, whether the payload is here or not. */
-  readonly #byPayload = new Map<Digest, Set<Instance>>();
+  readonly #byPayload = new Map<Digest, Set<VoteInstance>>();
   readonly #emptyPayload: Digest;
   /** By proposer. */
   readonly #payloadBytes: number[];
-  readonly #logged = new Set<Instance>();
+  readonly #logged = new Set<VoteInstance>();
   /** Votes whose engine may have work. */
-  readonly #dirty = new Set<Instance>();
+  readonly #dirty = new Set<VoteInstance>();
 
   constructor(context: VoteContext) {
     this.#context = context;
@@ -57,7 +57,7 @@ export class OpenVotes {
   }
 
   /** Oldest first. */
-  [Symbol.iterator](): IterableIterator<Instance> {
+  [Symbol.iterator](): IterableIterator<VoteInstance> {
     return this.#instances.values();
   }
 
@@ -66,16 +66,16 @@ export class OpenVotes {
   }
 
   /** The votes whose proposals came from the log. */
-  get logged(): ReadonlySet<Instance> {
+  get logged(): ReadonlySet<VoteInstance> {
     return this.#logged;
   }
 
   /** The part that this vote has of all open votes of its proposer, from 0 to 1. */
-  partOf({ proposal }: Instance): number {
+  partOf({ proposal }: VoteInstance): number {
     return placesTakenBy(proposal) / Math.max(1, this.#byProposer[proposal.proposal.proposer] ?? 1);
   }
 
-  get(id: ProposalId): Instance | undefined {
+  get(id: ProposalId): VoteInstance | undefined {
     return this.#instances.get(id);
   }
 
@@ -91,7 +91,7 @@ export class OpenVotes {
 
   /** True if the token's share of this node's votes has room. One client can't keep the others from opening votes. */
   hasShareFor(token: string, payloadBytes: number): boolean {
-    const room = new Room<string | undefined>(this.#maxPerProposer, maxPayloadBytes / this.#payloadBytes.length);
+    const room = new SharedCapacity<string | undefined>(this.#maxPerProposer, maxPayloadBytes / this.#payloadBytes.length);
     for (const instance of this) {
       const { proposal, by } = instance;
       if (proposal.proposal.proposer === this.#context.self && !this.#logged.has(instance))
@@ -101,7 +101,7 @@ export class OpenVotes {
   }
 
   /** Starts a new vote. */
-  begin(signed: SignedProposal, timeoutMs = signed.proposal.timeoutMs): Instance {
+  begin(signed: SignedProposal, timeoutMs = signed.proposal.timeoutMs): VoteInstance {
     const { flush, onNews, clock } = this.#context;
     const instance = this.#add(signed, new Map(), undefined, timeoutMs);
     flush.save(proposalChange(signed), deadlineChange(signed.id, clock.unixMs() + timeoutMs));
@@ -110,9 +110,9 @@ export class OpenVotes {
   }
 
   /** Resumes a vote after a restart. The time in which the node was down counts, and only the wall clock knows it. */
-  resume({ proposal, deadlineUnixMs, isLogged, memory, payloads }: StoredInstance): Instance {
+  resume({ proposal, deadlineUnixMs, isLogged, memory, payloads }: StoredInstance): VoteInstance {
     const { boot, clock, flush } = this.#context;
-    const remembered = memory ?? emptyMemory(boot.number);
+    const remembered = memory ?? emptyVoteState(boot.number);
     const unixMs = clock.unixMs();
     // The wall clock may have been set back.
     const endMs = Math.min(deadlineUnixMs ?? Infinity, unixMs + proposal.proposal.timeoutMs);
@@ -123,26 +123,26 @@ export class OpenVotes {
   }
 
   /** Starts a vote whose proposal came from the log. */
-  beginLogged(signed: SignedProposal, leftMs: number): Instance {
+  beginLogged(signed: SignedProposal, leftMs: number): VoteInstance {
     const instance = this.begin(signed, leftMs);
     this.#addLogged(instance);
     this.#context.flush.save(loggedChange(signed.id));
     return instance;
   }
 
-  #addLogged(instance: Instance): void {
+  #addLogged(instance: VoteInstance): void {
     this.#logged.add(instance);
     this.#freeRoom(instance);
   }
 
-  #freeRoom({ proposal: signed, payloadBytes }: Instance): void {
+  #freeRoom({ proposal: signed, payloadBytes }: VoteInstance): void {
     const { proposer } = signed.proposal;
     this.#byProposer[proposer] = (this.#byProposer[proposer] ?? 0) - placesTakenBy(signed);
     this.#count(proposer, -payloadBytes);
   }
 
   /** Stores a payload that votes here lack. Returns these votes; none if no vote lacks it or there is no room. */
-  hold(payload: Uint8Array): readonly Instance[] {
+  hold(payload: Uint8Array): readonly VoteInstance[] {
     const name = digestOf(this.#context.trust.hashes.sha256(payload));
     const lacking = [...(this.#byPayload.get(name) ?? [])].filter(({ payloads }) => !payloads.has(name));
     return lacking.filter((instance) => {
@@ -165,7 +165,7 @@ export class OpenVotes {
   }
 
   /** Removes a vote, because its certificate replaces it. */
-  end(instance: Instance): void {
+  end(instance: VoteInstance): void {
     const { id, proposal } = instance.proposal;
     if (!this.#instances.delete(id)) return;
     this.#dirty.delete(instance);
@@ -181,11 +181,11 @@ export class OpenVotes {
   }
 
   /** Marks the vote's engine as having work this turn. */
-  touch(instance: Instance): void {
+  touch(instance: VoteInstance): void {
     this.#dirty.add(instance);
   }
 
-  takeTouched(): readonly Instance[] {
+  takeTouched(): readonly VoteInstance[] {
     const touched = [...this.#dirty];
     this.#dirty.clear();
     return touched;
@@ -203,9 +203,14 @@ export class OpenVotes {
     this.#payloadBytes[proposer] = (this.#payloadBytes[proposer] ?? 0) + payloadBytes;
   }
 
-  #add(signed: SignedProposal, payloads: ReadonlyMap<Digest, Uint8Array>, memory: Memory | undefined, leftMs: number): Instance {
+  #add(
+    signed: SignedProposal,
+    payloads: ReadonlyMap<Digest, Uint8Array>,
+    memory: DurableVoteState | undefined,
+    leftMs: number,
+  ): VoteInstance {
     const { proposer, items } = signed.proposal;
-    const instance = new Instance(
+    const instance = new VoteInstance(
       signed,
       this.#context.trust,
       payloads,
@@ -224,11 +229,14 @@ export class OpenVotes {
     return instance;
   }
 
-  #engineFor(memory: Memory | undefined, leftMs: number): ((motion: Motion) => Engine) | undefined {
-    const { self, boot, notary, pace, clock } = this.#context;
+  #engineFor(memory: DurableVoteState | undefined, leftMs: number): ((proposalFacts: ProposalFacts) => Engine) | undefined {
+    const { self, boot, voteCrypto, pace, clock } = this.#context;
     if (!boot.mayVote) return undefined;
     const remembered = memory === undefined ? {} : { memory };
-    return (motion) =>
-      new Engine({ motion, self, boot: boot.number, notary, timeoutMs: leftMs, viewMs: pace.viewMs, ...remembered }, clock.monotonicMs());
+    return (proposalFacts) =>
+      new Engine(
+        { proposalFacts, self, boot: boot.number, voteCrypto, timeoutMs: leftMs, viewMs: pace.viewMs, ...remembered },
+        clock.monotonicMs(),
+      );
   }
 }

@@ -1,7 +1,7 @@
 import type { VoteChange } from '../storage/store.ts';
 
 /** Collects a turn's changes, which one write makes durable, and the jobs that wait for that write. */
-export class Flush {
+export class TurnChanges {
   #changes: VoteChange[] = [];
   #afterSave: (() => void)[] = [];
 
@@ -32,7 +32,7 @@ const maxDelayMs = 200;
 const pauseMs = { perVote: 0.2, most: 10 };
 
 /** Measures this node's current speed, and derives the timeouts of votes and the pauses between turns. */
-export class Pace {
+export class AdaptiveTimeouts {
   /** The highest recent delay; it decays slowly. */
   #delayMs = 0;
   #readyMs = 0;

@@ -5,12 +5,12 @@ import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import type { Proposal, SignedProposal } from '../byzantine/proposal.ts';
 import { faultTolerance, supportAmong } from '../byzantine/quorum.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
-import { Pauses } from '../core/pauses.ts';
+import { NodeBackoff } from '../core/node-backoff.ts';
 import type { VoteChange, VoteRecord } from '../storage/store.ts';
-import { isLost, lostRecord } from './boot.ts';
+import { isLost, lostRecord } from './boot-counters.ts';
 import type { VotePorts, VotesOptions } from './context.ts';
 import { bootChange, forEpoch, forgetRenewal, type HeldVotes, openVoteStore, type Renewals, renewalChange } from './vote-records.ts';
-import { Voting } from './votes.ts';
+import { Voting } from './voting.ts';
 
 /** The most renewed votes that are followed into a further epoch although their proposals have not arrived. */
 const maxAwaited = 1024;
@@ -64,7 +64,7 @@ export class VoteEpochs {
   /** The votes that other members have to open again in this epoch. It may end before they arrive. */
   #awaited: readonly Named[] = [];
   /** A liar can pretend to lose its disk all the time, and a cluster has 10,000 epochs. */
-  readonly #losses = new Pauses(10_000, 24 * 3_600_000);
+  readonly #losses = new NodeBackoff(10_000, 24 * 3_600_000);
   #dueEpoch: number | undefined;
 
   /** @throws Error if a stored record is malformed. */

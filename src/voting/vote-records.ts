@@ -9,7 +9,7 @@ import { type ByteReader, type ByteWriter, decodeStrictly, digestBytes, encode }
 import { decodeSignedProposal, encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { Accusation } from '../byzantine/evidence.ts';
 import type { Proposal, ProposalId, SignedProposal } from '../byzantine/proposal.ts';
-import type { Memory } from '../byzantine/ready.ts';
+import type { DurableVoteState } from '../byzantine/ready.ts';
 import { concatBytes, emptyBytes } from '../core/bytes.ts';
 import type { LogIndex } from '../core/ids.ts';
 import type { VoteChange, VoteRecord, VoteStore } from '../storage/store.ts';
@@ -172,7 +172,7 @@ const writeRepeat = (writer: ByteWriter, { firstMs, request, id }: Omit<Repeat, 
 
 const readRepeat = (reader: ByteReader): Omit<Repeat, 'key'> => ({ firstMs: reader.u64(), request: reader.digest(), id: reader.digest() });
 
-/** The parts of a `Memory` that are on disk and hardly ever change. */
+/** The parts of a `DurableVoteState` that are on disk and hardly ever change. */
 export interface Saved {
   ballot: boolean;
   /** The latest one. A member may replace its expiry by one with more items. */
@@ -180,14 +180,14 @@ export interface Saved {
   readonly witnesses: Set<Digest>;
 }
 
-export const savedOf = (memory: Memory | undefined): Saved => ({
+export const savedOf = (memory: DurableVoteState | undefined): Saved => ({
   ballot: memory?.ballot !== undefined,
   expiry: memory?.expiry,
   witnesses: new Set(memory?.witnesses.map(({ value }) => value)),
 });
 
 /** The changes that store a memory. Updates `saved`. */
-export function memoryChanges(id: ProposalId, { statement, ballot, expiry, witnesses }: Memory, saved: Saved): VoteChange[] {
+export function memoryChanges(id: ProposalId, { statement, ballot, expiry, witnesses }: DurableVoteState, saved: Saved): VoteChange[] {
   const changes: VoteChange[] = [{ key: key('memory', id), value: encodeStatement(id, statement) }];
   if (ballot !== undefined && !saved.ballot) changes.push({ key: key('ballot', id), value: encodeRecord({ type: 'ballot', ballot }) });
   if (expiry !== undefined && expiry !== saved.expiry)
@@ -226,7 +226,7 @@ export interface StoredInstance {
   readonly deadlineUnixMs?: number | undefined;
   /** True if its proposal came from the log. */
   readonly isLogged?: boolean;
-  readonly memory: Memory | undefined;
+  readonly memory: DurableVoteState | undefined;
   readonly payloads: ReadonlyMap<Digest, Uint8Array>;
 }
 
@@ -340,7 +340,7 @@ function readBoot(bytes: Uint8Array): BootRecord {
 const encodeStatement = (proposal: ProposalId, statement: Statement): Uint8Array =>
   encodeRecord({ type: 'statement', proposal, statement, seen: undefined, ballots: emptyBytes, expiries: emptyBytes, asks: false });
 
-function readMemory(said: readonly (Uint8Array | undefined)[], witnesses: readonly Uint8Array[]): Memory | undefined {
+function readMemory(said: readonly (Uint8Array | undefined)[], witnesses: readonly Uint8Array[]): DurableVoteState | undefined {
   const records = said.flatMap((bytes) => (bytes === undefined ? [] : [found(decodeRecord(bytes))]));
   if (records.length === 0) return undefined;
   return {

@@ -4,7 +4,7 @@ import { digest } from '../byzantine/digest.ts';
 import type { EpochConfiguration, MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId, SignedProposal } from '../byzantine/proposal.ts';
 import { byzantineQuorum, faultTolerance } from '../byzantine/quorum.ts';
-import { type Instance, optionName } from './instance.ts';
+import { type VoteInstance, optionName } from './vote-instance.ts';
 
 /** A request to open a vote. */
 export interface VoteRequest {
@@ -162,7 +162,7 @@ function asked({ id, proposal }: SignedProposal, configuration: EpochConfigurati
 }
 
 /** Shows a vote without a certificate. Its ballots may not be acted on, whatever they say. */
-export function openView(instance: Instance, configuration: EpochConfiguration, item: number, nowMs: number): VoteView {
+export function openView(instance: VoteInstance, configuration: EpochConfiguration, item: number, nowMs: number): VoteView {
   const { options, items } = instance.proposal.proposal;
   const about = items[item];
   return {

@@ -20,7 +20,7 @@ export interface SignedHead {
   readonly signature: Uint8Array;
 }
 
-/** A voter's signature for a candidate, or a follower's for its leader (`replica/liars/elections.ts`). */
+/** A voter's signature for a candidate, or a follower's for its leader (`replica/liars/election-proofs.ts`). */
 export interface SignedVote {
   readonly voter: NodeId;
   /** Ed25519, 64 bytes. */

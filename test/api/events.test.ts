@@ -2,9 +2,9 @@ import { EventEmitter, setMaxListeners } from 'node:events';
 import { expect } from 'chai';
 import { eventRoutes } from '../../src/api/routes/events.ts';
 import { EventFeed } from '../../src/api/stream/events.ts';
-import { eventTurns } from '../../src/intake/stream-room.ts';
+import { eventTurns } from '../../src/intake/stream-limits.ts';
 import { EventLog, type NodeEvent, type ToldEvent, toldOf } from '../../src/replica/event-log.ts';
-import { Http } from '../../src/client/link/http.ts';
+import { ClusterHttp } from '../../src/client/link/http.ts';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
 import type { NodeService } from '../../src/node/service.ts';
@@ -269,7 +269,7 @@ describe('api: readers of events', () => {
         }),
     );
     const surroundings = { ...systemTimers, fetch, now: () => 0 };
-    const reader = new Http({ endpoints: [local.base], timeoutMs: 10_000, surroundings });
+    const reader = new ClusterHttp({ endpoints: [local.base], timeoutMs: 10_000, surroundings });
     const got: string[] = [];
 
     for await (const { id } of reader.events('/v1/events', { from: 0 })) {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { FirstAnswers } from '../../src/api/repeats/first-answers.ts';
+import { IdempotencyCache } from '../../src/api/repeats/idempotency-cache.ts';
 import { submitMany, submitOne } from '../../src/api/submitting.ts';
 import { taskBody, tasksBody } from '../../src/contract/requests/tasks.ts';
 import { failure, type FailureCode, QuorateError } from '../../src/core/errors.ts';
@@ -46,7 +46,7 @@ describe('api: many tasks in one request', () => {
   });
 
   it('executes a repeated request again when some tasks were refused for now', async () => {
-    const answers = new FirstAnswers();
+    const answers = new IdempotencyCache();
     const ask = (room: number) => answers.give(['key'], () => submit(nodeWithRoomFor(room)));
 
     const first = await ask(2);
@@ -59,7 +59,7 @@ describe('api: many tasks in one request', () => {
   });
 
   it('executes a repeated request again when another node answered it with an error', async () => {
-    const answers = new FirstAnswers();
+    const answers = new IdempotencyCache();
     const ask = (status: number) => answers.give(['key'], () => ({ status, body: 'of a voter' }));
 
     const statuses = [(await ask(503)).status, (await ask(201)).status, (await ask(503)).status];
@@ -68,7 +68,7 @@ describe('api: many tasks in one request', () => {
   });
 
   it('executes a repeated request again when the cluster had no room for some tasks', async () => {
-    const answers = new FirstAnswers();
+    const answers = new IdempotencyCache();
     const ask = (room: number) => answers.give(['key'], () => submit(clusterWithRoomFor(room)));
 
     const first = await ask(2);

@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import { Engine } from '../../src/byzantine/engine.ts';
-import type { Motion } from '../../src/byzantine/ballots/ballot.ts';
+import type { ProposalFacts } from '../../src/byzantine/ballots/ballot.ts';
 import type { Witness } from '../../src/byzantine/ballots/witness.ts';
 import { expired } from '../../src/byzantine/ballots/witness.ts';
-import { proposalNumber } from '../../sim/votes/light-notary.ts';
+import { proposalNumber } from '../../sim/votes/light-crypto.ts';
 import { Signing } from '../support/votes/byzantine.ts';
 
 /** Five members, so that one may lie and four are a quorum; two items, four ballots for an option. */
-const bundle: Motion = { proposal: proposalNumber(0), n: 5, items: 2, options: 2, minSupport: 4 };
+const bundle: ProposalFacts = { proposal: proposalNumber(0), n: 5, items: 2, options: 2, minSupport: 4 };
 const deadlineMs = 1000;
 /** Member 3 lies, and has no engine. */
 const honest = [0, 1, 2, 4];
@@ -20,7 +20,7 @@ class Members {
   nowMs = 0;
 
   #engine(self: number): Engine {
-    return new Engine({ motion: bundle, self, boot: 1, notary: this.sign, timeoutMs: deadlineMs, viewMs: () => 150 }, 0);
+    return new Engine({ proposalFacts: bundle, self, boot: 1, voteCrypto: this.sign, timeoutMs: deadlineMs, viewMs: () => 150 }, 0);
   }
 
   at(member: number): Engine {

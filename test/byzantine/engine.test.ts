@@ -2,21 +2,21 @@ import { expect } from 'chai';
 import type { EngineOptions } from '../../src/byzantine/engine.ts';
 import { Engine } from '../../src/byzantine/engine.ts';
 import type { ByzantineMessage, StatementMessage } from '../../src/byzantine/messages.ts';
-import type { Memory, EngineReady } from '../../src/byzantine/ready.ts';
-import { emptyMemory } from '../../src/byzantine/ready.ts';
+import type { DurableVoteState, EngineReady } from '../../src/byzantine/ready.ts';
+import { emptyVoteState } from '../../src/byzantine/ready.ts';
 import type { Statement } from '../../src/byzantine/agreement/statement.ts';
 import { expired, type Witness } from '../../src/byzantine/ballots/witness.ts';
-import { proposalNumber } from '../../sim/votes/light-notary.ts';
-import { motion, Signing, statement, vote, x, y } from '../support/votes/byzantine.ts';
+import { proposalNumber } from '../../sim/votes/light-crypto.ts';
+import { proposalFacts, Signing, statement, vote, x, y } from '../support/votes/byzantine.ts';
 
 const sign = new Signing();
 const approve = Uint8Array.of(0);
 const none = undefined;
-const approved = sign.valueOf(motion.proposal, approve);
+const approved = sign.valueOf(proposalFacts.proposal, approve);
 
 /** Member 0 of four, whose leader of view r is r mod 4. */
 const engine = (options: Partial<EngineOptions> = {}, nowMs = 0): Engine =>
-  new Engine({ motion, self: 0, boot: 1, notary: sign, timeoutMs: 1000, viewMs: () => 150, ...options }, nowMs);
+  new Engine({ proposalFacts, self: 0, boot: 1, voteCrypto: sign, timeoutMs: 1000, viewMs: () => 150, ...options }, nowMs);
 
 /** Takes all output, and signs the things to sign. */
 function drain(of: Engine, nowMs = 0): EngineReady {
@@ -72,7 +72,7 @@ describe('byzantine: the engine, ballots', () => {
     const { toSign, save, messages } = drain(one);
     expect(one.cast(Uint8Array.of(1), 0)).to.equal(false);
 
-    expect(toSign).to.deep.equal([{ proposal: motion.proposal, voter: 0, choices: approve }]);
+    expect(toSign).to.deep.equal([{ proposal: proposalFacts.proposal, voter: 0, choices: approve }]);
     expect(save?.ballot?.ballot.choices).to.deep.equal(approve);
     expect(messages.map(({ to, message }) => [to, message.type])).to.deep.equal([1, 2, 3].map((to) => [to, 'ballot']));
   });
@@ -209,9 +209,13 @@ describe('byzantine: the engine, witnesses', () => {
   });
 
   it('keeps to its own ballot in a witness, if its files were put back from a copy', () => {
-    const one = engine({ memory: emptyMemory(1) });
+    const one = engine({ memory: emptyVoteState(1) });
     const ballots = [0, 1, 2].map((voter) => sign.by(voter, 0));
-    one.step(1, { type: 'witness', witness: { proposal: motion.proposal, value: approved, outcome: approve, ballots, expiries: [] } }, 0);
+    one.step(
+      1,
+      { type: 'witness', witness: { proposal: proposalFacts.proposal, value: approved, outcome: approve, ballots, expiries: [] } },
+      0,
+    );
 
     expect(one.ownBallot?.choices).to.deep.equal(approve);
     expect(one.cast(Uint8Array.of(1), 0)).to.equal(false);
@@ -221,10 +225,14 @@ describe('byzantine: the engine, witnesses', () => {
   it('takes no bad witness', () => {
     const one = engine();
     const outcome = Uint8Array.of(1);
-    const value = sign.valueOf(motion.proposal, outcome);
+    const value = sign.valueOf(proposalFacts.proposal, outcome);
     const ballots = [1, 2, 3].map((voter) => sign.forged(voter, 1));
 
-    const verdict = one.step(1, { type: 'witness', witness: { proposal: motion.proposal, value, outcome, ballots, expiries: [] } }, 0);
+    const verdict = one.step(
+      1,
+      { type: 'witness', witness: { proposal: proposalFacts.proposal, value, outcome, ballots, expiries: [] } },
+      0,
+    );
 
     expect(verdict).to.deep.equal({ type: 'rejected', why: 'bad witness: a ballot is not signed by its voter' });
   });
@@ -263,7 +271,7 @@ describe('byzantine: the engine, time', () => {
     one.tick(1000);
 
     expect(drain(one, 1000).save?.expiry?.expiry.items).to.deep.equal(Uint8Array.of(1));
-    for (const voter of [1, 2]) one.step(voter, { type: 'expiry', expiry: sign.expiryBy(voter, motion, 0) }, 1000);
+    for (const voter of [1, 2]) one.step(voter, { type: 'expiry', expiry: sign.expiryBy(voter, proposalFacts, 0) }, 1000);
     expect(one.statement.current[0], 'not in view 0').to.equal(undefined);
     for (const voter of [1, 2, 3]) one.step(voter, says({ view: 4 }), 1000);
     const [witness] = drain(one, 1000).save?.witnesses ?? [];
@@ -373,7 +381,7 @@ describe('byzantine: the engine, time', () => {
   });
 
   it('asks all others when it starts again, and one whose link is back', () => {
-    const again = engine({ boot: 2, memory: emptyMemory(2) });
+    const again = engine({ boot: 2, memory: emptyVoteState(2) });
     again.tick(0);
     expect(drain(again).messages.map(({ to, message }) => [to, message.type])).to.deep.equal([1, 2, 3].map((to) => [to, 'statement']));
     for (const peer of [1, 2, 3]) again.step(peer, says({ revision: 0 }), 0);
@@ -387,18 +395,18 @@ describe('byzantine: the engine, time', () => {
   });
 });
 
-const expiryOf = (voter: number, of = motion, ...items: number[]): ByzantineMessage => ({
+const expiryOf = (voter: number, of = proposalFacts, ...items: number[]): ByzantineMessage => ({
   type: 'expiry',
   expiry: sign.expiryBy(voter, of, ...items),
 });
 const approval: Witness = {
-  proposal: motion.proposal,
+  proposal: proposalFacts.proposal,
   value: approved,
   outcome: approve,
   ballots: [1, 2, 3].map((voter) => sign.by(voter, 0)),
   expiries: [],
 };
-const remembering = (fields: Partial<Statement>): Engine => engine({ memory: { ...emptyMemory(1), statement: statement(fields) } });
+const remembering = (fields: Partial<Statement>): Engine => engine({ memory: { ...emptyVoteState(1), statement: statement(fields) } });
 
 function toldAt(one: Engine, nowMs: number, to = 1): string[] {
   one.tick(nowMs);
@@ -406,13 +414,13 @@ function toldAt(one: Engine, nowMs: number, to = 1): string[] {
 }
 
 describe('byzantine: the engine, its own ballot and expiry', () => {
-  const bundle = { ...motion, items: 2 };
+  const bundle = { ...proposalFacts, items: 2 };
   const signedAt = (one: Engine, nowMs: number): string[] => (
     one.tick(nowMs), drain(one, nowMs).toSign.map((each) => ('items' in each ? `expiry ${each.items.join()}` : 'ballot'))
   );
 
   it('takes one signed ballot, and no expiry that is smaller than its last', () => {
-    const one = engine({ motion: bundle });
+    const one = engine({ proposalFacts: bundle });
     for (const signed of [sign.by(0, 0, 0), sign.expiryBy(0, bundle, 0), sign.expiryBy(0, bundle, 0, 1)]) one.signed(signed, 0);
     expect(told(drain(one))).to.deep.equal(['ballot', 'expiry', 'expiry']);
 
@@ -432,8 +440,8 @@ describe('byzantine: the engine, its own ballot and expiry', () => {
 
   it('sends both again to a silent peer, and nothing of others', () => {
     const one = engine();
-    for (const message of [ballotOf(2), expiryOf(2, motion, 0)]) one.step(2, message, 0);
-    for (const signed of [sign.by(0, 0), sign.expiryBy(0, motion, 0)]) one.signed(signed, 0);
+    for (const message of [ballotOf(2), expiryOf(2, proposalFacts, 0)]) one.step(2, message, 0);
+    for (const signed of [sign.by(0, 0), sign.expiryBy(0, proposalFacts, 0)]) one.signed(signed, 0);
     drain(one);
 
     expect([one.wakeAtMs, ...toldAt(one, 100)]).to.deep.equal([100, 'ballot', 'expiry', 'statement']);
@@ -442,11 +450,13 @@ describe('byzantine: the engine, its own ballot and expiry', () => {
   it('signs one expiry, and none again after a restart, when it still sends that one and casts no ballot', () => {
     const one = engine();
     expect([999, 1000].map((nowMs) => (one.tick(nowMs), one.takeReady()?.toSign.length))).to.deep.equal([undefined, 1]);
-    one.signed(sign.expiryBy(0, motion, 0), 1000);
+    one.signed(sign.expiryBy(0, proposalFacts, 0), 1000);
     const again = engine({ boot: 2, ...withMemory(drain(one).save) });
 
     expect([toldAt(again, 0), signedAt(again, 1000), signedAt(one, 1001)]).to.deep.equal([['expiry', 'statement'], [], []]);
-    expect(engine({ boot: 2, memory: { ...emptyMemory(1), expiry: sign.expiryBy(0, motion, 0) } }).cast(approve, 0)).to.equal(false);
+    expect(engine({ boot: 2, memory: { ...emptyVoteState(1), expiry: sign.expiryBy(0, proposalFacts, 0) } }).cast(approve, 0)).to.equal(
+      false,
+    );
   });
 
   it('casts no ballot from its deadline on, even before the next tick', () => {
@@ -466,7 +476,7 @@ describe('byzantine: the engine, its own ballot and expiry', () => {
   });
 
   it('has no time left once more than F members have signed expiries, however often a liar signs', () => {
-    const one = engine({ motion: bundle });
+    const one = engine({ proposalFacts: bundle });
     for (const expiry of [expiryOf(3, bundle, 0), expiryOf(3, bundle, 0, 1)]) one.step(3, expiry, 0);
     expect(one.leftMs(0)).to.equal(1000);
 
@@ -491,7 +501,7 @@ describe('byzantine: the engine, its own ballot and expiry', () => {
     ['no larger expiry if a quorum has expired the vote', true, []],
   ] as const)
     it(`signs ${what} when a double ballot opens another item`, () => {
-      const one = engine({ motion: bundle });
+      const one = engine({ proposalFacts: bundle });
       for (const voter of [1, 2, 3]) one.step(voter, { type: 'ballot', ballot: sign.by(voter, 0, voter === 3 ? 1 : 0) }, 0);
       expect(signedAt(one, 1000)).to.deep.equal(['expiry 2']);
       if (hasExpired) for (const voter of [1, 2]) one.step(voter, expiryOf(voter, bundle, 1), 1000);
@@ -502,8 +512,8 @@ describe('byzantine: the engine, its own ballot and expiry', () => {
     });
 
   it('keeps in a larger expiry the items that have been closed since', () => {
-    const memory = { ...emptyMemory(1), expiry: sign.expiryBy(0, bundle, 0) };
-    const one = engine({ motion: bundle, memory });
+    const memory = { ...emptyVoteState(1), expiry: sign.expiryBy(0, bundle, 0) };
+    const one = engine({ proposalFacts: bundle, memory });
     for (const voter of [1, 2, 3]) one.step(voter, { type: 'ballot', ballot: sign.by(voter, 0, voter === 3 ? 1 : 0) }, 0);
 
     expect(signedAt(one, 1000)).to.deep.equal(['expiry 3']);
@@ -514,7 +524,7 @@ describe('byzantine: the engine, its own ballot and expiry', () => {
     one.step(1, ballotOf(1), 0);
     expect(one.takeReady()).to.equal(undefined);
 
-    one.step(1, expiryOf(0, motion, 0), 0);
+    one.step(1, expiryOf(0, proposalFacts, 0), 0);
 
     expect([drain(one).save?.expiry?.expiry.voter, signedAt(one, 1000), one.cast(approve, 0)]).to.deep.equal([0, [], false]);
   });
@@ -530,7 +540,7 @@ describe('byzantine: the engine, its own ballot and expiry', () => {
 
 describe('byzantine: the engine, what it takes from peers', () => {
   it("is a proposal of the view's leader alone, whom the first 32 bits of the proposal's id choose", () => {
-    const one = engine({ motion: { ...motion, proposal: proposalNumber(0x11) } });
+    const one = engine({ proposalFacts: { ...proposalFacts, proposal: proposalNumber(0x11) } });
 
     expect([1, 2].map((from) => one.step(from, says({ view: 1, proposed: x }), 0).type)).to.deep.equal(['rejected', 'taken']);
   });
@@ -552,7 +562,7 @@ describe('byzantine: the engine, what it takes from peers', () => {
   });
 
   it('leaves its own question standing when it answers one', () => {
-    const one = engine({ memory: emptyMemory(1) });
+    const one = engine({ memory: emptyVoteState(1) });
     one.tick(0);
 
     one.step(1, says({}, { asks: true }), 0);
@@ -576,7 +586,7 @@ describe('byzantine: the engine, reminders', () => {
   /** It has the ballot and the expiry of member 2, and nothing to say itself. */
   function holding(): Engine {
     const one = engine();
-    for (const message of [ballotOf(2), expiryOf(2, motion, 0)]) one.step(2, message, 0);
+    for (const message of [ballotOf(2), expiryOf(2, proposalFacts, 0)]) one.step(2, message, 0);
     return one;
   }
   const has = Uint8Array.of(0b100);
@@ -611,7 +621,7 @@ describe('byzantine: the engine, reminders', () => {
 
   it('end after the decision, although it has asked for another view', () => {
     const one = engine({
-      memory: { ...emptyMemory(1), statement: statement({ viewChange: 1, decided: approved }), witnesses: [approval] },
+      memory: { ...emptyVoteState(1), statement: statement({ viewChange: 1, decided: approved }), witnesses: [approval] },
     });
 
     one.step(1, says({ decided: approved }), 0);
@@ -632,7 +642,7 @@ describe('byzantine: the engine, reminders', () => {
   const outcomes: [string, ByzantineMessage[], boolean][] = [
     ['no outcome', [], true],
     ['conclusive ballots', [ballotOf(1), ballotOf(3)], false],
-    ['a quorum of expiries', [expiryOf(1, motion, 0), expiryOf(3, motion, 0)], false],
+    ['a quorum of expiries', [expiryOf(1, proposalFacts, 0), expiryOf(3, proposalFacts, 0)], false],
   ];
   for (const [what, messages, isShared] of outcomes)
     it(`${isShared ? 'come' : "don't come"} with all ballots and expiries in a new view, if it has ${what}`, () => {
@@ -707,7 +717,7 @@ describe('byzantine: the engine, missing witnesses', () => {
   });
 
   it('are sent with a proposal once', () => {
-    const one = engine({ memory: { ...emptyMemory(1), statement: statement({ view: 4, proposed: approved }), witnesses: [approval] } });
+    const one = engine({ memory: { ...emptyVoteState(1), statement: statement({ view: 4, proposed: approved }), witnesses: [approval] } });
 
     for (const peer of [1, 2]) one.step(peer, says({ view: 4 }), 0);
 
@@ -715,4 +725,4 @@ describe('byzantine: the engine, missing witnesses', () => {
   });
 });
 
-const withMemory = (memory: Memory | undefined): { memory?: Memory } => (memory === undefined ? {} : { memory });
+const withMemory = (memory: DurableVoteState | undefined): { memory?: DurableVoteState } => (memory === undefined ? {} : { memory });

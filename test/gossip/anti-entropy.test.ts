@@ -73,7 +73,7 @@ describe('gossip: when a digest is sent', () => {
   it('is not before its time, and is not put off by a new link or a write', () => {
     const { repairs } = setUp();
     repairs.linkUp(n2, 240);
-    repairs.stir(245);
+    repairs.noteWrite(245);
 
     expect([repairs.wakeAtMs, repairs.tick(249, [])]).to.deep.equal([250, undefined]);
     expect(repairs.tick(250, [])?.message).to.include({ type: 'digest', epoch: 7, isAnswer: false });
@@ -83,12 +83,12 @@ describe('gossip: when a digest is sent', () => {
     const { repairs, random } = setUp();
     repairs.linkUp(n2, 0);
     repairs.tick(20_000, []);
-    repairs.stir(20_100);
+    repairs.noteWrite(20_100);
     expect(repairs.wakeAtMs).to.equal(20_350);
 
     random.share = 0.9;
     repairs.tick(21_000, []);
-    repairs.stir(21_000);
+    repairs.noteWrite(21_000);
 
     expect(repairs.wakeAtMs).to.equal(21_290);
   });

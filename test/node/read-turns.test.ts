@@ -1,10 +1,10 @@
 import { expect } from 'chai';
 import { codeOf } from '../../src/core/errors.ts';
-import { ReadTurns } from '../../src/node/history/read-turns.ts';
+import { ReadLimiter } from '../../src/node/history/read-limiter.ts';
 
 describe('node: turns of reads of the history', () => {
   it('runs 4 at a time, lets 256 wait, and half as many of one token', async () => {
-    const turns = new ReadTurns();
+    const turns = new ReadLimiter();
     let running = 0;
     let most = 0;
     const read = async (): Promise<string> => {

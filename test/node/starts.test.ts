@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { filesIn } from '../../src/storage/files.ts';
 import { promiseOf } from '../../src/storage/routine.ts';
-import { countBoot, forsakeCopy, nextBoot } from '../../src/storage/start-files.ts';
+import { countBoot, markAsOlderCopy, nextBoot } from '../../src/storage/start-files.ts';
 
 /** A start that links. */
 async function next(directory: string, unixMs: number): Promise<number> {
@@ -48,7 +48,7 @@ describe('node: the count of starts', () => {
   it('skips the numbers of later starts that others have seen', async () => {
     await next(directory, 0);
 
-    await promiseOf(forsakeCopy(filesIn(directory), 7, false));
+    await promiseOf(markAsOlderCopy(filesIn(directory), 7, false));
 
     expect(await promiseOf(nextBoot(filesIn(directory), 0))).to.deep.equal({ boot: 8, lastBoot: 7 });
   });

@@ -12,7 +12,7 @@ import { registration, submission, t1 } from '../support/state/log.ts';
 class CalmNode {
   nowMs = 0;
   restMs = Infinity;
-  patrolRestMs = Infinity;
+  maintenanceRestMs = Infinity;
   /** The ticks that Raft has had. */
   raftTicks = 0;
   wakeUps = 0;
@@ -34,7 +34,7 @@ class CalmNode {
       },
       role: () => role,
       restMs: () => this.restMs,
-      patrolRestMs: () => this.patrolRestMs,
+      maintenanceRestMs: () => this.maintenanceRestMs,
       onDoze() {},
     });
     this.ticker.start();
@@ -86,7 +86,7 @@ describe("node: a node's timer", () => {
     const node = new CalmNode('leader');
     node.pass(1059);
 
-    node.ticker.stir();
+    node.ticker.wake();
 
     expect([node.ticker.takeOwedTicks(), node.ticker.takeOwedTicks(), node.pass(180)]).to.deep.equal([2, 0, 9]);
   });
@@ -112,7 +112,7 @@ describe("node: a node's timer", () => {
     node.pass(1000);
     expect(node.pass(4000)).to.equal(10);
 
-    node.patrolRestMs = 0;
+    node.maintenanceRestMs = 0;
     node.pass(400);
 
     expect(node.pass(4000)).to.equal(40);

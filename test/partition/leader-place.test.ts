@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { NodeId } from '../../src/core/ids.ts';
 import { classify } from '../../src/partition/classify.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
-import { LeaderPlace } from '../../src/partition/placement.ts';
+import { LeaderMover } from '../../src/partition/placement.ts';
 import { nodes, advert } from '../support/partition.ts';
 
 const voters = nodes(3);
@@ -21,7 +21,7 @@ function adviceTo(
 ) {
   const all = nodes(Math.max(3, adverts.length));
   const matrix = new Matrix();
-  const place = new LeaderPlace();
+  const place = new LeaderMover();
   return Array.from({ length: seconds }, (_, i) => i + 1).flatMap((second) => {
     const nowMs = second * 1000;
     for (const [i, heard] of adverts.entries()) matrix.put(advert(all[i] ?? n1, second, heard), nowMs);
@@ -134,7 +134,7 @@ describe('partition: where the leader of a split belongs', () => {
       silentMs: () => 0,
       regainedMs: () => -Infinity,
     };
-    const place = new LeaderPlace();
+    const place = new LeaderMover();
     place.advise(view, voters, true, log, 0);
 
     place.onFollowing();

@@ -17,7 +17,7 @@ function ticksLeft(timer: ElectionTimer): number {
 const timeouts = (timer: ElectionTimer, count: number): number[] =>
   Array.from({ length: count }, () => {
     const ticks = ticksLeft(timer);
-    timer.slacken();
+    timer.backOff();
     return ticks;
   });
 
@@ -77,7 +77,7 @@ describe('raft: the election timer after a lost connection to the leader', () =>
     const timer = timerWith();
     wait(timer, 5);
 
-    timer.hasten();
+    timer.shortenTimeouts();
 
     expect(timer.hasHeardLately).to.equal(false);
     expect(timeouts(timer, 5)).to.deep.equal([3, 3 + 5, 3 + 11, 47, 47]);
@@ -86,7 +86,7 @@ describe('raft: the election timer after a lost connection to the leader', () =>
 
   it('is short with a heartbeat in every tick, too', () => {
     const timer = timerWith({ heartbeatTicks: 1 });
-    timer.hasten();
+    timer.shortenTimeouts();
 
     timer.reset();
 
@@ -96,10 +96,10 @@ describe('raft: the election timer after a lost connection to the leader', () =>
   it('is usual again once the leader is heard, or from the next draw on after a calm', () => {
     const heard = timerWith();
     const calmed = timerWith();
-    for (const timer of [heard, calmed]) timer.hasten();
+    for (const timer of [heard, calmed]) timer.shortenTimeouts();
 
     heard.hear();
-    calmed.calm();
+    calmed.restoreTimeouts();
 
     expect([timeouts(heard, 1), timeouts(calmed, 2)].map(String)).to.deep.equal(['47', '3,47']);
   });
@@ -108,7 +108,7 @@ describe('raft: the election timer after a lost connection to the leader', () =>
     const timer = timerWith({ campaignDelay: () => 1 });
     wait(timer, 5);
 
-    timer.hasten();
+    timer.shortenTimeouts();
 
     expect([timer.hasHeardLately, ...timeouts(timer, 2)]).to.deep.equal([false, 48 - 5, 48]);
   });
@@ -137,7 +137,7 @@ describe('raft: the election timer of voters that campaign in order', () => {
       const timer = placed(1, { heartbeatTicks });
       timer.reset();
 
-      timer.hasten();
+      timer.shortenTimeouts();
       expect(ticksLeft(timer)).to.equal(5);
       timer.reset();
 
@@ -148,7 +148,7 @@ describe('raft: the election timer of voters that campaign in order', () => {
   it('does not begin at once on a node that lets others go first', () => {
     const timer = placed(0, { campaignDelay: () => 2 });
 
-    timer.hasten();
+    timer.shortenTimeouts();
 
     expect(ticksLeft(timer)).to.equal(28 + 2);
   });

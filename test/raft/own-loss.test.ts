@@ -2,14 +2,14 @@ import { expect } from 'chai';
 import { nodeId } from '../../src/core/ids.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Entry, RequestVote, RequestVoteResponse } from '../../src/raft/messages.ts';
-import { decodeRejoin, encodeRejoin, endsRejoining, OwnLoss, Readmission, saysEmpty } from '../../src/raft/rejoin.ts';
+import { decodeRejoin, encodeRejoin, endsRejoining, RejoinTracker, Readmission, saysEmpty } from '../../src/raft/rejoin.ts';
 import { isCertainLoss, rejoinCodeOf, type RejoinState, wholeNode } from '../../src/raft/rejoin-state.ts';
 import { drain, entry, makeRaft, n1, n2, n3, n4, ofType, requestVote } from '../support/raft/network.ts';
 import { hardState, three, vote } from './script.ts';
 
 const lostDisk = (nonce: number): RejoinState => ({ kind: 'lost-disk', nonce });
 const codeOf = (kind: RejoinState['kind']): number => rejoinCodeOf({ kind, nonce: 7 });
-const lossOf = (kind: RejoinState['kind']): OwnLoss => new OwnLoss(hardState({ rejoining: codeOf(kind) }));
+const lossOf = (kind: RejoinState['kind']): RejoinTracker => new RejoinTracker(hardState({ rejoining: codeOf(kind) }));
 const noLog = { index: 0, term: 0 };
 const someLog = { index: 1, term: 1 };
 const empty = requestVote({ preVote: true });
@@ -106,7 +106,7 @@ describe('raft: a certain loss', () => {
   });
 
   it('of the log saves and shows where that log ended', () => {
-    const loss = new OwnLoss(hardState({ rejoining: -7, held: someLog }));
+    const loss = new RejoinTracker(hardState({ rejoining: -7, held: someLog }));
 
     expect([loss.saved, loss.status(noLog).logEnd]).to.deep.equal([{ rejoining: -7, held: someLog }, someLog]);
   });

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { agentId } from '../../src/core/ids.ts';
-import { Former, frozenEntries } from '../../src/registry/former.ts';
+import { CopyOnWriteViews, frozenEntries } from '../../src/registry/copy-on-write-views.ts';
 import type { Registry } from '../../src/registry/registry.ts';
 import { registration, registryOf } from './support.ts';
 
@@ -28,17 +28,17 @@ describe('registry: a frozen view', () => {
     });
 
   it('costs one copy for each record that changes, and nothing after its release', () => {
-    const former = new Former<string, number>();
+    const copyOnWrite = new CopyOnWriteViews<string, number>();
     let copies = 0;
     let releases = 0;
-    const view = former.freeze(Object.assign(['a', 'b'], { release: () => void releases++ }), () => 0);
-    for (const key of ['a', 'a']) former.keep(key, () => ++copies);
-    expect([[...view], former.isViewed]).to.deep.equal([[1, 0], true]);
+    const view = copyOnWrite.freeze(Object.assign(['a', 'b'], { release: () => void releases++ }), () => 0);
+    for (const key of ['a', 'a']) copyOnWrite.keep(key, () => ++copies);
+    expect([[...view], copyOnWrite.isViewed]).to.deep.equal([[1, 0], true]);
 
     view.release();
-    former.keep('b', () => ++copies);
+    copyOnWrite.keep('b', () => ++copies);
 
-    expect([copies, releases, former.isViewed]).to.deep.equal([1, 1, false]);
+    expect([copies, releases, copyOnWrite.isViewed]).to.deep.equal([1, 1, false]);
   });
 
   it('of a map has the entries of its moment, in order', () => {

@@ -141,7 +141,7 @@ describe("replica: the log's time", () => {
     const { clock, warnings, time } = leader();
 
     time.now(clock.unix + 86_400_000, voters);
-    for (let round = 0; round < 2; round++) time.patrol(voters);
+    for (let round = 0; round < 2; round++) time.maintain(voters);
 
     expect(warnings).to.deep.equal([{ aheadMs: 86_400_000 }]);
   });
@@ -153,7 +153,7 @@ describe("replica: the log's time", () => {
         pass(100);
         time.hear(nodeId('n2'), clock.unix, clock.ms);
         time.hear(nodeId('n3'), clock.unix + wrongMs, clock.ms);
-        time.patrol(voters);
+        time.maintain(voters);
       }
     };
 

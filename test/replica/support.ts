@@ -5,17 +5,17 @@ import { SeededRandom } from '../../src/core/random.ts';
 import { silentLogger } from '../../src/core/logger.ts';
 import { Budgets } from '../../src/intake/budgets.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
-import { Elections } from '../../src/replica/liars/elections.ts';
+import { ElectionProofs } from '../../src/replica/liars/election-proofs.ts';
 import type { Context } from '../../src/replica/context.ts';
 import { EventLog } from '../../src/replica/event-log.ts';
 import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';
 import type { DispatchParts } from '../../src/replica/work/dispatch.ts';
-import { Links } from '../../src/replica/links.ts';
+import { HeardPeers } from '../../src/replica/heard-peers.ts';
 import { Liveness } from '../../src/replica/work/liveness.ts';
 import { LogTime } from '../../src/replica/log-time.ts';
 import { FrameOutbox } from '../../src/replica/outbox.ts';
 import { makeRaft, newCounters, type ReplicaOptions, type ReplicaPorts } from '../../src/replica/replica-options.ts';
-import { Turns } from '../../src/replica/turns.ts';
+import { TurnScheduler } from '../../src/replica/turn-scheduler.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { emptyDisk, MemoryStore } from '../../src/storage/memory-store.ts';
 import { decodeFrame } from '../../src/wire/frames.ts';
@@ -93,11 +93,11 @@ export function contextOf({ applier = { state: new ClusterState(), index: 0 }, .
     ...ports,
     raft,
     budgets: new Budgets(ports.clock),
-    elections: new Elections({ ...options, ...ports, raft, time, ask() {} }),
-    turns: new Turns(ports, () => {}),
+    elections: new ElectionProofs({ ...options, ...ports, raft, time, ask() {} }),
+    turns: new TurnScheduler(ports, () => {}),
     time,
     outbox: new FrameOutbox(options.clusterTag, ports),
-    links: new Links(id, options.electionTimeoutMs, 0),
+    links: new HeardPeers(id, options.electionTimeoutMs, 0),
     liveness: new Liveness(id, 0),
     room: { ofCluster: 0 },
     events: new EventLog(0),

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { decodeSlots, encodeSlot, type GuardSlot } from '../../src/storage/guard.ts';
 import { GuardFiles, readGuardFiles } from '../../src/storage/guard-files.ts';
-import { patiently } from '../../src/storage/files.ts';
+import { readWithRetries } from '../../src/storage/files.ts';
 import { Damage } from '../../src/storage/storage-error.ts';
 import { withDirectory } from '../support/storage.ts';
 
@@ -81,9 +81,9 @@ describe('storage: bytes that the disk cannot read', () => {
   };
 
   it('are read again, and are damage only if they stay unreadable', async () => {
-    const hiccup = await patiently('the file', failing('EIO', 2));
+    const hiccup = await readWithRetries('the file', failing('EIO', 2));
     const [gone, forbidden] = await Promise.all(
-      [failing('EIO', 9), failing('EACCES', 1)].map((read) => patiently('the file', read).catch((error: unknown) => error)),
+      [failing('EIO', 9), failing('EACCES', 1)].map((read) => readWithRetries('the file', read).catch((error: unknown) => error)),
     );
 
     expect(hiccup).to.equal('read');

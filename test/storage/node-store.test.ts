@@ -8,7 +8,7 @@ import { isFailedWrite, openLevelStore } from '../../src/storage/level-store.ts'
 import { filesIn, writeDurably } from '../../src/storage/files.ts';
 import { countDamagedStores, openNodeStore, openToRead } from '../../src/storage/node-store.ts';
 import { promiseOf } from '../../src/storage/routine.ts';
-import { forsakeCopy } from '../../src/storage/start-files.ts';
+import { markAsOlderCopy } from '../../src/storage/start-files.ts';
 import { StorageError } from '../../src/storage/storage-error.ts';
 import { entry, identity, n1, noise, save, settled } from '../support/storage.ts';
 
@@ -749,7 +749,7 @@ describe('storage: the store of a node @slow', function () {
     // The second file can't be written.
     await mkdir(join(dataDir, 'gossip-boot.new'));
 
-    await promiseOf(forsakeCopy(filesIn(dataDir), 7, true)).catch(() => {});
+    await promiseOf(markAsOlderCopy(filesIn(dataDir), 7, true)).catch(() => {});
     const { store, state } = await openOnce();
     await store.close();
 

@@ -3,15 +3,20 @@ import { encodeCertificate } from '../../src/byzantine/certificates/certificate.
 import type { ProposalId } from '../../src/byzantine/proposal.ts';
 import { defined } from '../../src/core/assert.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
-import { Boot } from '../../src/voting/boot.ts';
+import { BootCounters } from '../../src/voting/boot-counters.ts';
 import { Certificates } from '../../src/voting/certificates.ts';
-import { Flush } from '../../src/voting/turn.ts';
+import { TurnChanges } from '../../src/voting/turn.ts';
 import { bootChange, forgetByPolicy, forgetCertificate } from '../../src/voting/vote-records.ts';
 import { Electorate, someDigest } from '../support/votes/electorate.ts';
 import { VoteNetwork } from '../support/votes/vote-network.ts';
 import { LoneMember, proposalWith, records } from './lone-member.ts';
 
-const certificatesOf = (boot: Boot, flush: Flush, certificates: readonly Uint8Array[] = [], byPolicy: readonly ProposalId[] = []) =>
+const certificatesOf = (
+  boot: BootCounters,
+  flush: TurnChanges,
+  certificates: readonly Uint8Array[] = [],
+  byPolicy: readonly ProposalId[] = [],
+) =>
   new Certificates(
     { certificates, byPolicy: new Set(byPolicy) },
     { hashes: nodeHashes, boot, flush, isByPolicy: ({ kind }) => kind === 'release', onAdded() {} },
@@ -21,8 +26,8 @@ describe('votes: certificates by policy and of people', () => {
   const electorate = new Electorate(4);
 
   function shelf(stored: readonly Uint8Array[] = [], byPolicy: readonly ProposalId[] = []) {
-    const flush = new Flush();
-    const boot = new Boot(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, flush);
+    const flush = new TurnChanges();
+    const boot = new BootCounters(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, flush);
     flush.take();
     const certificates = certificatesOf(boot, flush, stored, byPolicy);
     /** A certificate that counts a third of a quota. */
@@ -85,8 +90,13 @@ describe('votes: the certificates that a node keeps', () => {
     const stored = [encodeCertificate(electorate.certificate({ proposal }))];
 
     const numbers = [0, 1].map((epoch) => {
-      const flush = new Flush();
-      const boot = new Boot(undefined, { configuration: { ...electorate.configuration, epoch }, from: 0, hasLostStore: false }, 0, flush);
+      const flush = new TurnChanges();
+      const boot = new BootCounters(
+        undefined,
+        { configuration: { ...electorate.configuration, epoch }, from: 0, hasLostStore: false },
+        0,
+        flush,
+      );
       return certificatesOf(boot, flush, stored).lastSeqOf(3);
     });
 
@@ -95,8 +105,8 @@ describe('votes: the certificates that a node keeps', () => {
 
   it('are bounded by their bytes, and a flood of large ones displaces none of other members @slow @soak', () => {
     const electorate = new Electorate(4);
-    const flush = new Flush();
-    const boot = new Boot(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, flush);
+    const flush = new TurnChanges();
+    const boot = new BootCounters(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, flush);
     const certificates = certificatesOf(boot, flush);
     const items = Array.from({ length: 1024 }, () => ({ subject: 'x'.repeat(256), payloadDigest: someDigest(1) }));
     const outcome = items.map(() => 0);
@@ -120,9 +130,9 @@ describe('votes: the certificates that a node keeps', () => {
 
   it('are not crowded out by approved changes of past epochs, which former members can make up', () => {
     const electorate = new Electorate(4);
-    const flush = new Flush();
+    const flush = new TurnChanges();
     const later = new Electorate(4, { epoch: 1 });
-    const boot = new Boot(undefined, { configuration: later.configuration, from: 0, hasLostStore: false }, 0, flush);
+    const boot = new BootCounters(undefined, { configuration: later.configuration, from: 0, hasLostStore: false }, 0, flush);
     const certificates = certificatesOf(boot, flush);
     const madeUp = electorate.certificate({ proposal: electorate.proposal({ kind: 'membership', proposer: 3 }) });
     const honest = later.certificate();
@@ -177,8 +187,13 @@ describe('votes: a certificate that a liar sends after a record of its vote', ()
 describe('votes: the certificates of a node', () => {
   const electorate = new Electorate(4);
   const shelfIn = (epoch: number, stored: readonly Uint8Array[] = []) => {
-    const flush = new Flush();
-    const boot = new Boot(undefined, { configuration: { ...electorate.configuration, epoch }, from: 0, hasLostStore: false }, 0, flush);
+    const flush = new TurnChanges();
+    const boot = new BootCounters(
+      undefined,
+      { configuration: { ...electorate.configuration, epoch }, from: 0, hasLostStore: false },
+      0,
+      flush,
+    );
     return certificatesOf(boot, flush, stored);
   };
 
@@ -201,7 +216,11 @@ describe('votes: the certificates of a node', () => {
     const kept = [0, 1].map((epoch) => {
       const certificates = shelfIn(epoch, [encodeCertificate(certificate)]);
       certificates.add({ certificate: large, bytes: new Uint8Array(64 * 1024 * 1024) });
-      return [certificates.has(certificate.proposal.id), certificates.has(large.proposal.id), certificates.successions.approvedIn(0).size];
+      return [
+        certificates.has(certificate.proposal.id),
+        certificates.has(large.proposal.id),
+        certificates.membershipDecisions.approvedIn(0).size,
+      ];
     });
 
     expect(kept).to.deep.equal([

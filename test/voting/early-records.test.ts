@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
-import { EarlyRecords, type VoteWord } from '../../src/voting/early-records.ts';
+import { EarlyRecords, type RecordOfVote } from '../../src/voting/early-records.ts';
 import { Electorate } from '../support/votes/electorate.ts';
 import { records } from './lone-member.ts';
 
@@ -81,7 +81,7 @@ describe('votes: the request for a proposal whose records have come', () => {
     ] as const;
     const before = early.votersFor(id, 0);
 
-    for (const [from, record] of said) early.add(from, id, record as VoteWord, 0);
+    for (const [from, record] of said) early.add(from, id, record as RecordOfVote, 0);
 
     expect([before, early.votersFor(id, 0), early.votersFor(id, 1)]).to.deep.equal([[], [1], [2]]);
   });

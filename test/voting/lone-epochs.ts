@@ -5,7 +5,7 @@ import { createAgreementKey, nodeHashes, verifySignature } from '../../src/crypt
 import { Budgets } from '../../src/intake/budgets.ts';
 import type { VoteChange } from '../../src/storage/store.ts';
 import { VoteEpochs } from '../../src/voting/vote-epochs.ts';
-import type { Voting } from '../../src/voting/votes.ts';
+import type { Voting } from '../../src/voting/voting.ts';
 import { electorate, nodeOf } from './lone-member.ts';
 import { Disk } from '../support/votes/vote-network.ts';
 

@@ -1,6 +1,6 @@
 import { firstStatement, type Statement } from '../../src/byzantine/agreement/statement.ts';
 import { encodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
-import { memberNotary } from '../../src/byzantine/certificates/member-notary.ts';
+import { memberCrypto } from '../../src/byzantine/certificates/member-crypto.ts';
 import { Authenticator } from '../../src/byzantine/channel/authenticator.ts';
 import { decodeAnnouncement, isAnnouncement } from '../../src/byzantine/channel/key-announcement.ts';
 import { encodeRecord, type FrameRecord, packRecords, unpackRecords } from '../../src/byzantine/channel/records.ts';
@@ -15,7 +15,7 @@ import { Budgets } from '../../src/intake/budgets.ts';
 import type { VotePorts, VotesOptions } from '../../src/voting/context.ts';
 import { openVoteStore } from '../../src/voting/vote-records.ts';
 import type { VoteRequest } from '../../src/voting/vote-views.ts';
-import { Voting } from '../../src/voting/votes.ts';
+import { Voting } from '../../src/voting/voting.ts';
 import { Electorate } from '../support/votes/electorate.ts';
 import { type Asked, Disk, ordinaryRequest } from '../support/votes/vote-network.ts';
 
@@ -37,7 +37,7 @@ export const proposalWith = (changes: Partial<Proposal> = {}): SignedProposal =>
   electorate.proposal({ kind: 'decision', items: itemsFor(new Uint8Array(0)), timeoutMs: 60_000, ...changes });
 
 const valueOf = ({ id }: SignedProposal, outcome: number) =>
-  memberNotary(nodeHashes, verifySignature, configuration).valueOf(id, Uint8Array.of(outcome));
+  memberCrypto(nodeHashes, verifySignature, configuration).valueOf(id, Uint8Array.of(outcome));
 
 /** The records that other members send about a vote. */
 export const records = {

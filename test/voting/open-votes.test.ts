@@ -3,7 +3,7 @@ import { nodeHashes, verifySignature } from '../../src/crypto/node.ts';
 import type { VoteContext } from '../../src/voting/context.ts';
 import { Journal } from '../../src/voting/journal.ts';
 import { OpenVotes } from '../../src/voting/open-votes.ts';
-import { Flush, Pace } from '../../src/voting/turn.ts';
+import { TurnChanges, AdaptiveTimeouts } from '../../src/voting/turn.ts';
 import { Electorate, someDigest } from '../support/votes/electorate.ts';
 import { VoteNetwork } from '../support/votes/vote-network.ts';
 import { forgetInstance } from '../../src/voting/vote-records.ts';
@@ -19,8 +19,8 @@ describe('node: open votes', () => {
       // It only watches, so it needs no engines.
       boot: { mayVote: false } as VoteContext['boot'],
       clock: { monotonicMs: () => 0, unixMs: () => 0 },
-      flush: new Flush(),
-      pace: new Pace(),
+      flush: new TurnChanges(),
+      pace: new AdaptiveTimeouts(),
     };
     const open = new OpenVotes(context as VoteContext);
 
@@ -89,7 +89,7 @@ describe('votes: the room of open votes', () => {
   function room(members = 4) {
     const configuration = { ...four.configuration, members: Array.from({ length: members }, () => four.configuration.members[0]) };
     const hashes = { sha256: ({ length }: Uint8Array) => nodeHashes.sha256(Buffer.from(`${length}`)) };
-    const flush = new Flush();
+    const flush = new TurnChanges();
     const clock = { monotonicMs: () => 0, unixMs: () => 0 };
     const context = {
       self: 1,
@@ -98,7 +98,7 @@ describe('votes: the room of open votes', () => {
       boot: { mayVote: false },
       clock,
       flush,
-      pace: new Pace(),
+      pace: new AdaptiveTimeouts(),
     };
     const open = new OpenVotes(context as never);
     const signed = proposalWith();

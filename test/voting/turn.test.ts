@@ -1,9 +1,9 @@
 import { expect } from 'chai';
-import { Flush, Pace } from '../../src/voting/turn.ts';
+import { TurnChanges, AdaptiveTimeouts } from '../../src/voting/turn.ts';
 
 describe('votes: the pace of a node', () => {
   it('gives view 0 nine times the highest recent delay, and at least 150 ms', () => {
-    const pace = new Pace();
+    const pace = new AdaptiveTimeouts();
 
     const timeouts = [undefined, 10, 100, 0].map((ms) => (ms === undefined || pace.took(ms), pace.viewMs()));
 
@@ -11,7 +11,7 @@ describe('votes: the pace of a node', () => {
   });
 
   it('takes a delay above 200 ms for a pause of the node', () => {
-    const pace = new Pace();
+    const pace = new AdaptiveTimeouts();
 
     pace.took(60_000);
 
@@ -25,7 +25,7 @@ describe('votes: the pace of a node', () => {
     [50, 1, 10],
   ] as const)
     it(`waits ${pauseMs} ms after a turn of ${ms} ms for ${votes} votes`, () => {
-      const pace = new Pace();
+      const pace = new AdaptiveTimeouts();
       const atFirst = pace.pauseMs(0);
 
       pace.worked(ms, votes, 1000);
@@ -36,7 +36,7 @@ describe('votes: the pace of a node', () => {
 
 describe("votes: a turn's changes", () => {
   it('are handed out once, in order, with the jobs that wait for them', () => {
-    const flush = new Flush();
+    const flush = new TurnChanges();
     const changes = [1, 2, 3].map((key) => ({ key: Uint8Array.of(key), value: undefined }));
     const job = (): void => {};
 

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { emptyMemory } from '../../src/byzantine/ready.ts';
+import { emptyVoteState } from '../../src/byzantine/ready.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import type { VoteChange, VoteRecord } from '../../src/storage/store.ts';
 import {
@@ -44,7 +44,7 @@ describe('node: the records of a vote', () => {
     });
 
     store.saveVotes([proposalChange(signed)], () => {});
-    for (const expiry of expiries) store.saveVotes(memoryChanges(signed.id, { ...emptyMemory(1), expiry }, saved), () => {});
+    for (const expiry of expiries) store.saveVotes(memoryChanges(signed.id, { ...emptyVoteState(1), expiry }, saved), () => {});
     const [found] = openVoteStore(nodeHashes, disk, records).held.instances;
 
     expect(found?.memory?.expiry).to.deep.equal(expiries[1]);
@@ -89,11 +89,11 @@ describe('votes: the records on disk', () => {
     ballots: [ballot],
     expiries: [],
   });
-  const memory = { ...emptyMemory(1), ballot, expiry, witnesses: [witness(1)] };
+  const memory = { ...emptyVoteState(1), ballot, expiry, witnesses: [witness(1)] };
 
   it('have a ballot, an expiry and a witness once, and lose a witness that is no longer needed', () => {
     const saved = savedOf(undefined);
-    const memories = [emptyMemory(1), memory, memory, { ...memory, witnesses: [witness(2)] }, { ...memory, witnesses: [witness(2)] }];
+    const memories = [emptyVoteState(1), memory, memory, { ...memory, witnesses: [witness(2)] }, { ...memory, witnesses: [witness(2)] }];
 
     const written = memories.map((each) => lettersOf(memoryChanges(id, each, saved)));
 
@@ -147,8 +147,8 @@ describe('votes: the records on disk', () => {
 
   const boot = { boot: 1, generation: 1, epoch: 0, mayVote: true, forgotten: [] };
   const bootWith = (value: unknown) => bootChange(value as typeof boot);
-  const [statement, ballotChange] = memoryChanges(id, { ...emptyMemory(1), ballot }, savedOf(undefined)) as [VoteChange, VoteChange];
-  const [, witnessChange] = memoryChanges(id, { ...emptyMemory(1), witnesses: [witness(1)] }, savedOf(undefined)) as [
+  const [statement, ballotChange] = memoryChanges(id, { ...emptyVoteState(1), ballot }, savedOf(undefined)) as [VoteChange, VoteChange];
+  const [, witnessChange] = memoryChanges(id, { ...emptyVoteState(1), witnesses: [witness(1)] }, savedOf(undefined)) as [
     VoteChange,
     VoteChange,
   ];

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { nodeId, taskId } from '../../src/core/ids.ts';
 import { linkVersions } from '../../src/core/link-versions.ts';
 import { inFrames } from '../../src/replica/outbox.ts';
-import { bytesOf } from '../../src/replica/requests/questions.ts';
+import { bytesOf } from '../../src/replica/requests/leader-questions.ts';
 import { decodeFrame, encodeFrame } from '../../src/wire/frames.ts';
 import { pack } from '../../src/wire/pack.ts';
 import type { Question } from '../../src/wire/questions.ts';

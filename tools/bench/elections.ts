@@ -7,8 +7,8 @@ import { nodeHashes, signingKey, verifySignature } from '../../src/crypto/node.t
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
 import { nodeKeys } from '../../src/replica/audit/log-head.ts';
-import { Elections } from '../../src/replica/liars/elections.ts';
-import { Guard } from '../../src/replica/guarded/guard.ts';
+import { ElectionProofs } from '../../src/replica/liars/election-proofs.ts';
+import { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
 
 export interface ElectionFigures {
   readonly bench: 'elections';
@@ -46,9 +46,9 @@ export function benchElections(voters: number): ElectionFigures {
   const time = { agreed: () => 0 };
   const nodes = seeds.map((seed, i) => {
     const id = defined(ids[i], 'each seed has an id');
-    const guard = new Guard({ rules, founding });
+    const guard = new CertificateGuard({ rules, founding });
     const parts = { id, clusterId: 'bench', guard, keys: nodeKeys(seed), clock, time, raft };
-    return { id, elections: new Elections({ ...parts, electionTimeoutMs: 1000, ask() {} }) };
+    return { id, elections: new ElectionProofs({ ...parts, electionTimeoutMs: 1000, ask() {} }) };
   });
   const [candidate, ...others] = nodes;
   const follower = defined(others.at(-1), 'there are at least two voters');

@@ -16,6 +16,6 @@ export function withSmallLimits(): ReleaseCopy {
   );
   release.edit('dist/src/replica/audit/trail.js', ['maxKeptBytes = 32 * 1024 * 1024', 'maxKeptBytes = 1024 * 1024']);
   release.edit('dist/src/voting/certificate-quota.js', ['maxBytes = 64 * 1024 * 1024', 'maxBytes = 256 * 1024']);
-  release.edit('dist/src/voting/votes.js', ['rememberedSignatures = 16_384', 'rememberedSignatures = 1024']);
+  release.edit('dist/src/voting/voting.js', ['rememberedSignatures = 16_384', 'rememberedSignatures = 1024']);
   return release;
 }

@@ -10,7 +10,7 @@ import { messageOf } from '../../../src/core/errors.ts';
 import { temporaryPath } from '../../../src/process/temporary-files.ts';
 import { commandTokenId, isOperatorToken, type Scope } from '../../../src/state/tokens.ts';
 import { readIfThere, writeDurably } from '../../../src/storage/files.ts';
-import { ApiError, Http } from '../../cli/http.ts';
+import { ApiError, CliHttp } from '../../cli/http.ts';
 import { readClusters, writeClusters } from '../../cli/known-clusters.ts';
 import type { Session } from '../../cli/session.ts';
 import { homeIn } from '../../machine/home.ts';
@@ -161,10 +161,10 @@ export class CommandAccess {
     return join(this.#folder, name);
   }
 
-  #httpOf(token: string | undefined, signal: AbortSignal): Http {
+  #httpOf(token: string | undefined, signal: AbortSignal): CliHttp {
     const { settings, voters } = this.#session;
     const { endpoints, tls, timeoutMs } = settings;
-    return new Http({ endpoints, voters, token, tls, timeoutMs, signal });
+    return new CliHttp({ endpoints, voters, token, tls, timeoutMs, signal });
   }
 }
 

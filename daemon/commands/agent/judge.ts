@@ -4,7 +4,7 @@ import { pickFields } from '../../../src/contract/lenient.ts';
 import { BoundedMap } from '../../../src/core/bounded-map.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 import { messageOf } from '../../../src/core/errors.ts';
-import { ApiError, type Http } from '../../cli/http.ts';
+import { ApiError, type CliHttp } from '../../cli/http.ts';
 import { leakText, type SecretValues } from '../../../src/process/secret-values.ts';
 import { Subprocess } from '../../../src/process/subprocess.ts';
 
@@ -14,7 +14,7 @@ export interface JudgeOptions {
   /** As the operator gave them. Others can replace those in the log, by which the node asks. */
   readonly capabilities: readonly string[];
   /** Client of the node whose ballots are cast, with no other endpoint. */
-  readonly http: Http;
+  readonly http: CliHttp;
   readonly env: Environment;
   readonly secrets: SecretValues;
   /** Prints one line for people. */

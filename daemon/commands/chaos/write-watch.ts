@@ -1,5 +1,5 @@
-import { type Http, pause } from '../../cli/http.ts';
-import { type PauseFigures, Pauses } from '../../cli/pauses.ts';
+import { type CliHttp, pause } from '../../cli/http.ts';
+import { type WriteGapFigures, WriteGaps } from '../../cli/write-gaps.ts';
 
 /** Time between two writes of all nodes together. */
 const everyMs = 25;
@@ -11,8 +11,8 @@ const usualMs = { leader: 150, followers: 1000 };
 
 interface Watched {
   /** Goes on at any node that serves. */
-  readonly cluster: Http;
-  readonly nodes: readonly Http[];
+  readonly cluster: CliHttp;
+  readonly nodes: readonly CliHttp[];
   readonly key: string;
   readonly value: string;
   /** The nodes that get the fault. */
@@ -24,28 +24,28 @@ interface Watched {
  * one before it, because then slow writes would look like pauses.
  */
 export class WriteWatch {
-  readonly #pauses: Pauses;
+  readonly #pauses: WriteGaps;
   readonly #stopping = new AbortController();
 
-  private constructor(pauses: Pauses) {
+  private constructor(pauses: WriteGaps) {
     this.#pauses = pauses;
   }
 
   /** @throws ApiError if the cluster takes no writes even now. */
   static async start({ cluster, nodes, key, value, hits }: Watched): Promise<WriteWatch> {
-    const put = (http: Http): Promise<unknown> => http.request('PUT', `/v1/kv/${encodeURIComponent(key)}`, { body: { value } });
+    const put = (http: CliHttp): Promise<unknown> => http.request('PUT', `/v1/kv/${encodeURIComponent(key)}`, { body: { value } });
     // The first write also opens a connection.
     await put(cluster);
     const beganMs = performance.now();
     await put(cluster);
     const nowMs = performance.now();
-    const watch = new WriteWatch(new Pauses(usualMs[hits] + nowMs - beganMs, nowMs, hits === 'leader'));
+    const watch = new WriteWatch(new WriteGaps(usualMs[hits] + nowMs - beganMs, nowMs, hits === 'leader'));
     // This machine may not reach all nodes at the addresses that the cluster has for them.
     void watch.#keepWriting([...nodes, cluster].map((http) => () => put(http)));
     return watch;
   }
 
-  get figures(): PauseFigures {
+  get figures(): WriteGapFigures {
     return this.#pauses.at(performance.now());
   }
 

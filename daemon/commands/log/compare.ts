@@ -1,6 +1,6 @@
 import { firstDifference, type IndexRange, indicesOf, rangesToShow, termIn, termsAt } from '../../../src/contract/log-comparison.ts';
 import { type Status, statusSchema } from '../../cli/answers/status.ts';
-import { ApiError, type Http, pause } from '../../cli/http.ts';
+import { ApiError, type CliHttp, pause } from '../../cli/http.ts';
 import { noteIfOutside } from '../../cli/member-names.ts';
 import { type Printer, visible } from '../../cli/output.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
@@ -8,7 +8,7 @@ import { askedNode, commandLines, type Log, type LogEntry, outlineText, readLog 
 
 interface Member {
   readonly name: string;
-  readonly http: Http;
+  readonly http: CliHttp;
 }
 
 interface Answering extends Member {
@@ -54,7 +54,7 @@ export async function compareLogs(session: Session, lines: number, follows: bool
 }
 
 /** `own` leads to the node whose status this is. */
-const membersIn = ({ members, nodeId }: Status, own: Http, session: Session): readonly Member[] =>
+const membersIn = ({ members, nodeId }: Status, own: CliHttp, session: Session): readonly Member[] =>
   members
     .map((member) => ({ name: member.name, http: member.nodeId === nodeId ? own : wayTo(member, session).at(member.http) }))
     .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));

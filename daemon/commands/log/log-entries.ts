@@ -3,7 +3,7 @@ import { logAnswer } from '../../../src/contract/answers/log.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
 import { counted } from '../../../src/core/words.ts';
 import { type Status, statusSchema } from '../../cli/answers/status.ts';
-import type { Http } from '../../cli/http.ts';
+import type { CliHttp } from '../../cli/http.ts';
 import { fieldText, visible } from '../../cli/output.ts';
 import { type Session, wayTo } from '../../cli/session.ts';
 import { askStatus } from '../../doctor/member-view.ts';
@@ -12,11 +12,11 @@ export const logSchema = lenient(logAnswer);
 export type Log = z.infer<typeof logSchema>;
 export type LogEntry = Log['entries'][number];
 
-export const readLog = async (http: Http, query: { readonly after?: number; readonly limit: number }): Promise<Log> =>
+export const readLog = async (http: CliHttp, query: { readonly after?: number; readonly limit: number }): Promise<Log> =>
   logSchema.parse(await http.request('GET', '/v1/log', { query }));
 
 /** The node that answers the session, and a way to it that never moves on to another node, which has another log. */
-export async function askedNode(session: Session): Promise<{ readonly status: Status; readonly http: Http }> {
+export async function askedNode(session: Session): Promise<{ readonly status: Status; readonly http: CliHttp }> {
   const status = statusSchema.parse(await session.http.request('GET', '/v1/status'));
   // The address that the cluster has for the node may not work here, as behind a forwarded port.
   const [endpoint = ''] = session.settings.endpoints;

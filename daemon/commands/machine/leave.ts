@@ -8,7 +8,7 @@ import { membersSchema } from '../../cli/answers/status.ts';
 import type { Context } from '../../cli/context.ts';
 import { CliError, exitCodes, isInterruption } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
-import { ApiError, Http, pause } from '../../cli/http.ts';
+import { ApiError, CliHttp, pause } from '../../cli/http.ts';
 import type { Printer } from '../../cli/output.ts';
 import { openContextSession, printerOf, type Session } from '../../cli/session.ts';
 import { surveyCluster } from '../../machine/cluster-survey.ts';
@@ -120,7 +120,7 @@ async function withdraw(
   const { token, tls, timeoutMs } = session.settings;
   const signal = context.interrupt;
   const rest =
-    own === undefined ? session.http : new Http({ endpoints: others.map((member) => member.http), token, tls, timeoutMs, signal });
+    own === undefined ? session.http : new CliHttp({ endpoints: others.map((member) => member.http), token, tls, timeoutMs, signal });
   await rest.awaited('/v1/members', {}).catch(unlessForbidden);
   const tolerance = await toleranceNow({ http: rest, tls, signal }, name);
   await rest.persistent('DELETE', `/v1/machines/${encodeURIComponent(name)}/tokens`, {});

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { Argument, type Command } from 'commander';
 import type { VoterDirectory } from '../../../src/client/link/voter-directory.ts';
 import { anySignal } from '../../../src/core/any-signal.ts';
-import { Http } from '../../../src/client/link/http.ts';
+import { ClusterHttp } from '../../../src/client/link/http.ts';
 import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { isName, namePattern } from '../../../src/core/ids.ts';
@@ -61,13 +61,14 @@ export function clusterOf(
 ): McpCluster {
   const surroundings = { ...systemTimers, fetch: secureFetch(tls), now: () => performance.now() };
   const options = { endpoints, token, timeoutMs, surroundings, voters };
-  const http = new Http(options);
+  const http = new ClusterHttp(options);
   return {
     request: (method, path, request) => http.request(method, path, request),
     async follow(from, kinds, signal, tell) {
       setMaxListeners(0, signal);
       try {
-        for await (const { data } of new Http({ ...options, signal }).events('/v1/events', { from, kinds: kinds.join() })) tell(data);
+        for await (const { data } of new ClusterHttp({ ...options, signal }).events('/v1/events', { from, kinds: kinds.join() }))
+          tell(data);
       } catch (error) {
         if (!signal.aborted) throw error;
       }

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { keyAnswer, writtenKeyAnswer } from '../../../src/contract/answers/keys.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { CliError } from '../../cli/errors.ts';
-import { ApiError, type Http } from '../../cli/http.ts';
+import { ApiError, type CliHttp } from '../../cli/http.ts';
 
 /** `wrong`: the read lacked the write that was acknowledged before it. `refused`: the token, key or host is wrong. */
 export const results = ['ok', 'timeout', 'unavailable', 'refused', 'wrong'] as const;
@@ -22,11 +22,11 @@ const refusals: ReadonlySet<number> = new Set([400, 401, 403, 421]);
  * next one, in the same round if time is left.
  */
 export class Prober {
-  readonly #nodes: readonly (readonly [endpoint: string, http: Http])[];
+  readonly #nodes: readonly (readonly [endpoint: string, http: CliHttp])[];
   readonly #limitMs: number;
   #current = 0;
 
-  constructor(nodes: readonly (readonly [endpoint: string, http: Http])[], limitMs: number) {
+  constructor(nodes: readonly (readonly [endpoint: string, http: CliHttp])[], limitMs: number) {
     this.#nodes = nodes;
     this.#limitMs = limitMs;
   }
@@ -53,7 +53,7 @@ export class Prober {
   }
 }
 
-async function writeAndRead(http: Http, key: string, endsMs: number): Promise<Outcome> {
+async function writeAndRead(http: CliHttp, key: string, endsMs: number): Promise<Outcome> {
   const path = `/v1/kv/${encodeURIComponent(key)}`;
   const value = randomUUID();
   const beganMs = performance.now();

@@ -109,7 +109,7 @@ export function changesOf(command: Command): unknown {
     const value = given[nameOf(setting).replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase())];
     return value === undefined ? [] : [nested(setting[1], value)];
   });
-  return [...values, ...(given.unset ?? []).map((path) => nested(path, null))].reduce((all, one) => merged(all, one, ''), {});
+  return [...values, ...(given.unset ?? []).map((path) => nested(path, null))].reduce((all, one) => mergedSettings(all, one, ''), {});
 }
 
 /** Rethrows an error. If the node misses the part of a setting that another one depends on, it names their flags. */
@@ -124,10 +124,10 @@ export function namingFlags(error: unknown): never {
 
 const nested = (path: string, value: unknown): unknown => path.split('.').reduceRight((inner, name) => ({ [name]: inner }), value);
 
-function merged(first: unknown, second: unknown, name: string): unknown {
+function mergedSettings(first: unknown, second: unknown, name: string): unknown {
   if (first === undefined || first === second) return second;
   if (!isObject(first) || !isObject(second)) throw usageError(`--unset and another flag both change ${name}`, 'run two commands');
   const fields = new Map<string, unknown>(Object.entries(first));
-  for (const [field, value] of Object.entries(second)) fields.set(field, merged(fields.get(field), value, field));
+  for (const [field, value] of Object.entries(second)) fields.set(field, mergedSettings(fields.get(field), value, field));
   return Object.fromEntries(fields);
 }

@@ -6,7 +6,7 @@ import { noNodeLeft } from '../../../src/client/link/nodes.ts';
 import { anySignal } from '../../../src/core/any-signal.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
-import { ApiError, Http } from '../../cli/http.ts';
+import { ApiError, CliHttp } from '../../cli/http.ts';
 import { openSession, type Session } from '../../cli/session.ts';
 import type { GlobalFlags } from '../../cli/settings.ts';
 import { wholeTaskId } from '../../cli/short-ids.ts';
@@ -81,7 +81,7 @@ async function serving({ settings: { endpoints, timeoutMs }, at, voters }: Sessi
 
 /** A development cluster has a token, but doesn't ask for it. Then it stays out of the address. */
 const asksToken = (base: string, { settings: { tls, timeoutMs }, context }: Session): Promise<boolean> =>
-  new Http({ endpoints: [base], tls, timeoutMs, signal: context.interrupt }).request('GET', '/v1/status').then(
+  new CliHttp({ endpoints: [base], tls, timeoutMs, signal: context.interrupt }).request('GET', '/v1/status').then(
     () => false,
     () => true,
   );

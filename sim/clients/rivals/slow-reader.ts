@@ -1,4 +1,4 @@
-import { SendersRoom } from '../../../src/intake/stream-room.ts';
+import { CapacityBySender } from '../../../src/intake/stream-limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { hold } from '../../violation.ts';
 import type { VirtualSocket } from '../virtual-socket.ts';
@@ -21,7 +21,7 @@ const copies = 48;
 export class SlowReader {
   readonly watchers: readonly Watcher[] = Array.from({ length: copies }, () => watcherOfEvents('task'));
   /** For the nodes' ends of its streams. */
-  readonly rooms = { replies: new SendersRoom(Infinity, roomBytes), excess: new SendersRoom(Infinity, roomBytes) };
+  readonly rooms = { replies: new CapacityBySender(Infinity, roomBytes), excess: new CapacityBySender(Infinity, roomBytes) };
   readonly #ports: RivalPorts;
   #socket: VirtualSocket | undefined;
 

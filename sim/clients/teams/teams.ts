@@ -3,7 +3,7 @@ import { Worker } from '../../../src/client/worker/worker.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { type AgentId, agentId } from '../../../src/core/ids.ts';
 import { isTerminal } from '../../../src/tasks/task.ts';
-import type { Voting } from '../../../src/voting/votes.ts';
+import type { Voting } from '../../../src/voting/voting.ts';
 import type { Plan } from '../../plan/plan.ts';
 import { hold, refusalOf } from '../../violation.ts';
 import { ClientNetwork } from '../client-network.ts';

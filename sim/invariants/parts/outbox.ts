@@ -91,9 +91,9 @@ export class CheckedOutbox extends FrameOutbox {
     return last === now;
   }
 
-  override spoke(to: NodeId): void {
+  override noteSent(to: NodeId): void {
     this.#spokeAt.set(to, this.#ticks);
-    super.spoke(to);
+    super.noteSent(to);
   }
 
   override tick(): void {

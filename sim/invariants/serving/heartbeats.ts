@@ -3,9 +3,9 @@ import { hold } from '../../violation.ts';
 
 /** A node answers a heartbeat from its own state only if the leader has nothing to add, and nothing to learn. */
 export function checkOwnAnswers(replica: Replica): void {
-  const { pulse } = replica.requests.queues;
-  const answer = pulse.answer.bind(pulse);
-  pulse.answer = (beat) => {
+  const { heartbeatRelay } = replica.requests.queues;
+  const answer = heartbeatRelay.answer.bind(heartbeatRelay);
+  heartbeatRelay.answer = (beat) => {
     const reply = answer(beat);
     if (reply === undefined) return undefined;
     const { registry, seats } = replica.state;

@@ -6,7 +6,7 @@ import { silentLogger } from '../../../src/core/logger.ts';
 import { createAgreementKey, nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Budgets } from '../../../src/intake/budgets.ts';
 import { VoteEpochs } from '../../../src/voting/vote-epochs.ts';
-import type { Voting } from '../../../src/voting/votes.ts';
+import type { Voting } from '../../../src/voting/voting.ts';
 import type { VoteChange } from '../../../src/storage/store.ts';
 import type { EventQueue } from '../../event-queue.ts';
 import { hold } from '../../violation.ts';

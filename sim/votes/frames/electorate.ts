@@ -4,19 +4,19 @@ import type { Trust } from '../../../src/byzantine/certificates/certificate.ts';
 import { genesisConfiguration } from '../../../src/byzantine/configuration.ts';
 import { configurationDigest, outcomeValue } from '../../../src/byzantine/encoding/encoding.ts';
 import type { EpochConfiguration, MemberIndex } from '../../../src/byzantine/epoch.ts';
-import { memberNotary, rememberSignatures } from '../../../src/byzantine/certificates/member-notary.ts';
+import { memberCrypto, rememberSignatures } from '../../../src/byzantine/certificates/member-crypto.ts';
 import type { ProposalId } from '../../../src/byzantine/proposal.ts';
-import type { Notary, Outcome, Value } from '../../../src/byzantine/ballots/witness.ts';
+import type { VoteCrypto, Outcome, Value } from '../../../src/byzantine/ballots/witness.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { nodeHashes, type SigningKey, signingKey, verifySignature } from '../../../src/crypto/node.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
-import type { Forge } from '../light-notary.ts';
+import type { Forge } from '../light-crypto.ts';
 
 /** N members with real identities, the same in every run. The simulated world can sign for any of them. */
 export class Electorate implements Forge {
   readonly trust: Trust;
   /** Verifies what honest members accept, without their caches. */
-  readonly notary: Notary;
+  readonly voteCrypto: VoteCrypto;
   readonly #keys: readonly SigningKey[];
   /** Configurations by epoch. */
   readonly #configurations: EpochConfiguration[];
@@ -28,7 +28,7 @@ export class Electorate implements Forge {
     this.#keys = configuration.members.map(({ nodeId }) => defined(byId.get(nodeId), 'a member has the key of its id'));
     this.trust = { hashes: nodeHashes, verify: rememberSignatures(verifySignature, 4096), configuration };
     this.#configurations = [configuration];
-    this.notary = memberNotary(nodeHashes, this.trust.verify, configuration);
+    this.voteCrypto = memberCrypto(nodeHashes, this.trust.verify, configuration);
   }
 
   /** Every epoch has the same members, but keys and frames of one epoch are not valid in another. */

@@ -184,7 +184,7 @@ export class FrameLiar {
     if (liar === undefined) {
       const firstLeader = Number.parseInt(id.slice(0, 8), 16);
       const overheard = () => ({ statements: vote.statements, ballots: [...vote.ballots.values()] });
-      liar = new Liar({ member, motion: vote.motion, firstLeader, random, notary: electorate, overheard });
+      liar = new Liar({ member, proposalFacts: vote.proposalFacts, firstLeader, random, forge: electorate, overheard });
       this.#liarsByVote.set(id, liar);
     }
     return liar.extraLies().flatMap(({ to, message }) => {

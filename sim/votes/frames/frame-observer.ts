@@ -4,9 +4,9 @@ import { decodeCertificate } from '../../../src/byzantine/certificates/certifica
 import { decodeAnnouncement } from '../../../src/byzantine/channel/key-announcement.ts';
 import type { ByzantineMessage } from '../../../src/byzantine/messages.ts';
 import type { ProposalId, SignedProposal } from '../../../src/byzantine/proposal.ts';
-import type { Memory } from '../../../src/byzantine/ready.ts';
+import type { DurableVoteState } from '../../../src/byzantine/ready.ts';
 import { type FrameRecord, unpackRecords } from '../../../src/byzantine/channel/records.ts';
-import type { Motion, SignedBallot } from '../../../src/byzantine/ballots/ballot.ts';
+import type { ProposalFacts, SignedBallot } from '../../../src/byzantine/ballots/ballot.ts';
 import type { Statement } from '../../../src/byzantine/agreement/statement.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { nodeHashes } from '../../../src/crypto/node.ts';
@@ -21,7 +21,7 @@ import type { Electorate } from './electorate.ts';
 /** Facts about one vote, from the disks and frames of honest members. */
 export interface WatchedVote {
   readonly proposal: SignedProposal;
-  readonly motion: Motion;
+  readonly proposalFacts: ProposalFacts;
   readonly checks: VoteChecks;
   /** The newest statement of each honest member. */
   readonly statements: (Statement | undefined)[];
@@ -106,18 +106,24 @@ export class FrameObserver {
     const { id, proposal } = signed;
     const known = this.votes.get(id);
     if (known !== undefined) return known;
-    const { trust, notary } = this.#electorate;
+    const { trust, voteCrypto } = this.#electorate;
     const n = trust.configuration.members.length;
-    const motion = { proposal: id, n, items: proposal.items.length, options: proposal.options.length, minSupport: proposal.minSupport };
+    const proposalFacts = {
+      proposal: id,
+      n,
+      items: proposal.items.length,
+      options: proposal.options.length,
+      minSupport: proposal.minSupport,
+    };
     const configuration = this.#electorate.configurationOf(proposal.epoch);
-    const checks = new VoteChecks({ motion, notary, liars: this.#liars }, { ...trust, configuration });
-    const vote = { proposal: signed, motion, checks, statements: [], ballots: new Map<MemberIndex, SignedBallot>() };
+    const checks = new VoteChecks({ proposalFacts, voteCrypto, liars: this.#liars }, { ...trust, configuration });
+    const vote = { proposal: signed, proposalFacts, checks, statements: [], ballots: new Map<MemberIndex, SignedBallot>() };
     this.votes.set(id, vote);
     return vote;
   }
 }
 
-const memoryOf = (stored: StoredVotes | undefined, id: ProposalId): Memory | undefined =>
+const memoryOf = (stored: StoredVotes | undefined, id: ProposalId): DurableVoteState | undefined =>
   stored?.instances.find(({ proposal }) => proposal.id === id)?.memory;
 
 /** Decodes the records of a frame; empty if the frame is invalid. */

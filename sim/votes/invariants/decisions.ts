@@ -3,8 +3,8 @@ import { faultOf } from '../../../src/byzantine/ballots/tally.ts';
 import { type Outcome, split, type Value, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { type Certificate, checkCertificate, type Trust } from '../../../src/byzantine/certificates/certificate.ts';
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
-import { byzantineQuorum, faultTolerance, honestPart } from '../../../src/byzantine/quorum.ts';
-import type { Memory } from '../../../src/byzantine/ready.ts';
+import { byzantineQuorum, faultTolerance, weakQuorum } from '../../../src/byzantine/quorum.ts';
+import type { DurableVoteState } from '../../../src/byzantine/ready.ts';
 import { hold } from '../../violation.ts';
 import type { VoteFacts, VoteInvariant } from './invariant.ts';
 
@@ -21,7 +21,7 @@ export class Agreement implements VoteInvariant {
     return this.#outcome;
   }
 
-  onSaved(member: MemberIndex, before: Memory | undefined, { statement }: Memory): void {
+  onSaved(member: MemberIndex, before: DurableVoteState | undefined, { statement }: DurableVoteState): void {
     const decided = before?.statement.decided;
     hold(decided === undefined || decided === statement.decided, this.name, () => `member ${member} changed its decision`);
   }
@@ -57,12 +57,12 @@ export class DecidableValuesStay implements VoteInvariant {
   readonly #votedIn = new Map<Value, number>();
   #decidable: Vote | undefined;
 
-  constructor({ motion, liars }: VoteFacts) {
+  constructor({ proposalFacts, liars }: VoteFacts) {
     // More than F liars are there to show a fork, so this doesn't end their run before it.
-    this.#needed = liars.size > faultTolerance(motion.n) ? Infinity : byzantineQuorum(motion.n) - liars.size;
+    this.#needed = liars.size > faultTolerance(proposalFacts.n) ? Infinity : byzantineQuorum(proposalFacts.n) - liars.size;
   }
 
-  onSaved(member: MemberIndex, _before: Memory | undefined, { statement: { view, current } }: Memory): void {
+  onSaved(member: MemberIndex, _before: DurableVoteState | undefined, { statement: { view, current } }: DurableVoteState): void {
     const [first, , , last] = current;
     if (first !== undefined) this.#votedIn.set(first, Math.max(view, this.#votedIn.get(first) ?? 0));
     if (last !== undefined) this.#count(member, { view, value: last });
@@ -96,14 +96,14 @@ export class ValidWitness implements VoteInvariant {
     this.#facts = facts;
   }
 
-  onSaved(member: MemberIndex, _before: Memory | undefined, { statement: { view, current }, witnesses }: Memory): void {
+  onSaved(member: MemberIndex, _before: DurableVoteState | undefined, { statement: { view, current }, witnesses }: DurableVoteState): void {
     const [first] = current;
     const isShown = first === undefined || witnesses.some(({ value }) => value === first);
     hold(isShown, this.name, () => `member ${member} votes in view ${view} without a witness`);
   }
 
   onDecided(member: MemberIndex, witness: Witness): void {
-    const fault = faultOf(this.#facts.motion, this.#facts.notary, witness);
+    const fault = faultOf(this.#facts.proposalFacts, this.#facts.voteCrypto, witness);
     hold(fault === undefined, this.name, () => `member ${member} decided on an invalid witness: ${fault}`);
   }
 }
@@ -118,7 +118,7 @@ export class SplitsAreFinal implements VoteInvariant {
   }
 
   onDecided(member: MemberIndex, { outcome, ballots }: Witness): void {
-    const { n, options, minSupport } = this.#facts.motion;
+    const { n, options, minSupport } = this.#facts.proposalFacts;
     for (const [item, decided] of outcome.entries()) {
       if (decided !== split) continue;
       for (let option = 0; option < options; option++) {
@@ -158,15 +158,15 @@ export class DecidesInTime implements VoteInvariant {
   #highestView = 0;
   #calmView: number | undefined;
 
-  constructor({ motion }: VoteFacts) {
-    this.#maxViews = motion.n + honestPart(motion.n);
+  constructor({ proposalFacts }: VoteFacts) {
+    this.#maxViews = proposalFacts.n + weakQuorum(proposalFacts.n);
   }
 
   onCalm(): void {
     this.#calmView = this.#highestView;
   }
 
-  onSaved(member: MemberIndex, _before: Memory | undefined, { statement: { view, decided } }: Memory): void {
+  onSaved(member: MemberIndex, _before: DurableVoteState | undefined, { statement: { view, decided } }: DurableVoteState): void {
     this.#highestView = Math.max(this.#highestView, view);
     const views = view - (this.#calmView ?? view);
     hold(

@@ -2,14 +2,14 @@ import type { Certificate } from '../../../src/byzantine/certificates/certificat
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import type { ByzantineMessage } from '../../../src/byzantine/messages.ts';
-import type { Motion } from '../../../src/byzantine/ballots/ballot.ts';
-import type { Memory } from '../../../src/byzantine/ready.ts';
-import type { Notary, Value, Witness } from '../../../src/byzantine/ballots/witness.ts';
+import type { ProposalFacts } from '../../../src/byzantine/ballots/ballot.ts';
+import type { DurableVoteState } from '../../../src/byzantine/ready.ts';
+import type { VoteCrypto, Value, Witness } from '../../../src/byzantine/ballots/witness.ts';
 
 /** Facts that the invariants of one vote may use. */
 export interface VoteFacts {
-  readonly motion: Motion;
-  readonly notary: Notary;
+  readonly proposalFacts: ProposalFacts;
+  readonly voteCrypto: VoteCrypto;
   /** Members that are not honest. */
   readonly liars: ReadonlySet<MemberIndex>;
 }
@@ -22,9 +22,9 @@ export interface VoteInvariant {
   /** The name under which a violation is reported. */
   readonly name: string;
   /** The member has replaced its stored state by this one. */
-  onSaved?(member: MemberIndex, before: Memory | undefined, after: Memory): void;
+  onSaved?(member: MemberIndex, before: DurableVoteState | undefined, after: DurableVoteState): void;
   /** The member sends a message; `disk` is its stored state. */
-  onSent?(member: MemberIndex, disk: Memory | undefined, message: ByzantineMessage): void;
+  onSent?(member: MemberIndex, disk: DurableVoteState | undefined, message: ByzantineMessage): void;
   onDecided?(member: MemberIndex, witness: Witness): void;
   /** The member accuses another. */
   onEvidence?(member: MemberIndex, evidence: Evidence): void;

@@ -4,7 +4,7 @@ import { expired, type Witness } from '../../../src/byzantine/ballots/witness.ts
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import { byzantineQuorum } from '../../../src/byzantine/quorum.ts';
-import type { Memory } from '../../../src/byzantine/ready.ts';
+import type { DurableVoteState } from '../../../src/byzantine/ready.ts';
 import { hold } from '../../violation.ts';
 import type { VoteFacts, VoteInvariant } from './invariant.ts';
 
@@ -20,11 +20,11 @@ export class LiarsMoveNobody implements VoteInvariant {
   readonly #honestNeeded: number;
   readonly #asked = new Map<MemberIndex, number>();
 
-  constructor({ motion, liars }: VoteFacts) {
-    this.#honestNeeded = byzantineQuorum(motion.n) - liars.size;
+  constructor({ proposalFacts, liars }: VoteFacts) {
+    this.#honestNeeded = byzantineQuorum(proposalFacts.n) - liars.size;
   }
 
-  onSaved(member: MemberIndex, before: Memory | undefined, { statement: { view, viewChange } }: Memory): void {
+  onSaved(member: MemberIndex, before: DurableVoteState | undefined, { statement: { view, viewChange } }: DurableVoteState): void {
     const highestAsked = Math.max(0, ...this.#asked.values());
     hold(viewChange <= highestAsked + 1, this.name, () => `member ${member} asks for view ${viewChange}`);
     this.#asked.set(member, Math.max(viewChange, this.#asked.get(member) ?? 0));
@@ -51,14 +51,18 @@ export class HonestSupport implements VoteInvariant {
   }
 
   onDecided(_member: MemberIndex, { outcome, ballots, expiries }: Witness): void {
-    const { motion, liars } = this.#facts;
-    const needed = motion.minSupport - liars.size;
+    const { proposalFacts, liars } = this.#facts;
+    const needed = proposalFacts.minSupport - liars.size;
     for (const [item, option] of outcome.entries()) {
       if (option === expired) {
         const signers = expiries.filter(({ expiry }) => !liars.has(expiry.voter) && hasBit(expiry.items, item)).length;
-        hold(signers >= byzantineQuorum(motion.n) - liars.size, this.name, () => `item ${item} expired with ${signers} honest expiries`);
+        hold(
+          signers >= byzantineQuorum(proposalFacts.n) - liars.size,
+          this.name,
+          () => `item ${item} expired with ${signers} honest expiries`,
+        );
       }
-      if (option >= motion.options) continue;
+      if (option >= proposalFacts.options) continue;
       const honest = ballots.filter(({ ballot }) => !liars.has(ballot.voter) && ballot.choices[item] === option).length;
       hold(honest >= needed, this.name, () => `item ${item} was decided with ${honest} honest ballots; ${needed} required`);
     }
@@ -83,7 +87,7 @@ export class FairEvidence implements VoteInvariant {
 export class BoundedMemory implements VoteInvariant {
   readonly name = 'bounded-memory';
 
-  onSaved(member: MemberIndex, _before: Memory | undefined, { witnesses }: Memory): void {
+  onSaved(member: MemberIndex, _before: DurableVoteState | undefined, { witnesses }: DurableVoteState): void {
     hold(
       witnesses.length <= maxWitnesses,
       this.name,

@@ -3,7 +3,7 @@ import { isWithin } from '../../../src/byzantine/ballots/ballot.ts';
 import type { Value } from '../../../src/byzantine/ballots/witness.ts';
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 import type { ByzantineMessage } from '../../../src/byzantine/messages.ts';
-import type { Memory } from '../../../src/byzantine/ready.ts';
+import type { DurableVoteState } from '../../../src/byzantine/ready.ts';
 import { equalBytes } from '../../../src/core/bytes.ts';
 import type { StoredVotes } from '../../../src/voting/vote-records.ts';
 import { hold } from '../../violation.ts';
@@ -16,7 +16,7 @@ import type { VoteInvariant } from './invariant.ts';
 export class Monotonic implements VoteInvariant {
   readonly name = 'monotonic';
 
-  onSaved(member: MemberIndex, before: Memory | undefined, { statement: now }: Memory): void {
+  onSaved(member: MemberIndex, before: DurableVoteState | undefined, { statement: now }: DurableVoteState): void {
     if (before === undefined) return;
     const then = before.statement;
     const goesOn = now.view >= then.view && now.viewChange >= then.viewChange && now.revision >= then.revision && now.boot >= then.boot;
@@ -32,7 +32,7 @@ export class OneVotePerPhase implements VoteInvariant {
   readonly name = 'one-vote-per-phase';
   readonly #votes = new Map<string, Value>();
 
-  onSaved(member: MemberIndex, _before: Memory | undefined, { statement }: Memory): void {
+  onSaved(member: MemberIndex, _before: DurableVoteState | undefined, { statement }: DurableVoteState): void {
     const { view, current, frozen, previous } = statement;
     for (const [phase, value] of current.entries()) if (value !== undefined) this.#voted(member, phase, { view, value });
     for (const [phase, vote] of frozen.entries()) if (vote !== undefined) this.#voted(member, phase, vote);
@@ -54,7 +54,7 @@ export class OneVotePerPhase implements VoteInvariant {
 export class OneBallot implements VoteInvariant {
   readonly name = 'one-ballot';
 
-  onSaved(member: MemberIndex, before: Memory | undefined, after: Memory): void {
+  onSaved(member: MemberIndex, before: DurableVoteState | undefined, after: DurableVoteState): void {
     const ballot = before?.ballot?.ballot.choices;
     const expiry = before?.expiry?.expiry.items;
     const laterBallot = after.ballot?.ballot.choices;
@@ -73,7 +73,7 @@ export class OneBallot implements VoteInvariant {
 export class DurableBeforeSent implements VoteInvariant {
   readonly name = 'durable-before-sent';
 
-  onSent(member: MemberIndex, disk: Memory | undefined, message: ByzantineMessage): void {
+  onSent(member: MemberIndex, disk: DurableVoteState | undefined, message: ByzantineMessage): void {
     const is = (condition: boolean, what: string): void =>
       hold(condition, this.name, () => `member ${member} sent ${what} before saving it`);
     if (message.type === 'statement') {

@@ -1,14 +1,14 @@
 import { atMost } from '../../client/at-most.ts';
-import { Lane } from '../../client/lane.ts';
+import { Semaphore } from '../../client/semaphore.ts';
 import { HttpError } from '../../client/link/http-error.ts';
-import { Http } from '../../client/link/http.ts';
+import { ClusterHttp } from '../../client/link/http.ts';
 import type { HttpAnswer } from '../../client/link/secure-fetch.ts';
 import type { Surroundings } from '../../client/surroundings.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
-import { Room } from '../../intake/room.ts';
+import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import { tokenIdIn } from '../../state/tokens.ts';
-import type { CellBook } from '../../node/members/cell-book.ts';
+import type { CellDirectory } from '../../node/members/cell-directory.ts';
 import { bearerOf } from '../callers.ts';
 import { smallAnswerBytes, smallBodyBytes } from '../port/open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from '../route.ts';
@@ -74,14 +74,14 @@ const maxWaits = 4096;
 
 /** Sends requests to the voters of other cells, in the name of the client and with no rights but its token. */
 export class Forwarder {
-  readonly #book: CellBook;
+  readonly #book: CellDirectory;
   readonly #ports: CellPorts;
-  readonly #ways = new Map<number, { readonly endpoints: readonly string[]; readonly http: Http }>();
-  readonly #waits = new Map<number, Room<string | undefined>>();
+  readonly #ways = new Map<number, { readonly endpoints: readonly string[]; readonly http: ClusterHttp }>();
+  readonly #waits = new Map<number, SharedCapacity<string | undefined>>();
   /** By cell and token, while that has open requests. */
-  readonly #lanes = new Map<string, { readonly lane: Lane; open: number }>();
+  readonly #semaphores = new Map<string, { readonly semaphore: Semaphore; open: number }>();
 
-  constructor(book: CellBook, ports: CellPorts) {
+  constructor(book: CellDirectory, ports: CellPorts) {
     this.#book = book;
     this.#ports = { ...ports, fetch: async (url, init) => bounded(await ports.fetch(url, init)) };
   }
@@ -114,7 +114,7 @@ export class Forwarder {
     const init = { query: { ...query, cell }, body, accept, headers: headersOf(context), signal: abort.signal, onAnswer, read };
     try {
       const ask = () => this.#httpOf(cell).request(method, path, { ...init, timeoutMs, patienceMs: waitMs });
-      const answer = await (by === undefined || waitMs > 0 ? ask() : this.#inLane(`${cell} ${by}`, abort.signal, ask));
+      const answer = await (by === undefined || waitMs > 0 ? ask() : this.#limited(`${cell} ${by}`, abort.signal, ask));
       // The node that has answered remembers that for repeats, and knows when it no longer holds.
       return { status, headers: { ...headers, 'quorate-cell': String(cell) }, body: answer, isPartial: true };
     } catch (error) {
@@ -144,29 +144,29 @@ export class Forwarder {
   }
 
   /** A request keeps its place while it waits for its token's turns, at both nodes. Others must not wait for it. */
-  async #inLane(name: string, signal: AbortSignal, ask: () => Promise<unknown>): Promise<unknown> {
-    const own = this.#lanes.getOrInsertComputed(name, () => ({ lane: new Lane(this.#ports, maxCalls / 2), open: 0 }));
+  async #limited(name: string, signal: AbortSignal, ask: () => Promise<unknown>): Promise<unknown> {
+    const own = this.#semaphores.getOrInsertComputed(name, () => ({ semaphore: new Semaphore(this.#ports, maxCalls / 2), open: 0 }));
     own.open++;
-    const hasEntered = await own.lane.enter(signal);
+    const hasEntered = await own.semaphore.enter(signal);
     try {
       // Fails at once if the signal has aborted.
       return await ask();
     } finally {
-      if (hasEntered) own.lane.leave();
-      if (--own.open === 0) this.#lanes.delete(name);
+      if (hasEntered) own.semaphore.leave();
+      if (--own.open === 0) this.#semaphores.delete(name);
     }
   }
 
-  #waitsAt(cell: number): Room<string | undefined> {
-    return this.#waits.getOrInsertComputed(cell, () => new Room(maxWaits, Infinity));
+  #waitsAt(cell: number): SharedCapacity<string | undefined> {
+    return this.#waits.getOrInsertComputed(cell, () => new SharedCapacity(maxWaits, Infinity));
   }
 
-  #httpOf(cell: number): Http {
+  #httpOf(cell: number): ClusterHttp {
     const endpoints = this.#book.endpointsOf(cell);
     const known = this.#ways.get(cell);
     if (known?.endpoints.join() === endpoints.join()) return known.http;
     // A look at a node takes a second at most, so that a frozen one doesn't use up the client's time.
-    const http = new Http({ endpoints, timeoutMs: 1000 * endpoints.length, surroundings: this.#ports, maxCalls, maxWaits });
+    const http = new ClusterHttp({ endpoints, timeoutMs: 1000 * endpoints.length, surroundings: this.#ports, maxCalls, maxWaits });
     this.#ways.set(cell, { endpoints, http });
     return http;
   }

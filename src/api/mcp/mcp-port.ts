@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import type { mcpAnswer, mcpAnswers } from '../../contract/answers/mcp.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { Room } from '../../intake/room.ts';
+import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import type { McpDoor, McpResult } from '../../mcp/calls.ts';
 import { handleOf, textInHandle } from '../../mcp/handles.ts';
 import { Inboxes } from '../../mcp/inbox.ts';
@@ -38,7 +38,7 @@ export class McpPort {
   readonly #routes: OwnRoutes;
   readonly #identity: McpIdentity;
   readonly #inboxes = new Inboxes();
-  readonly #open = new Room<string>(maxOpen, Infinity);
+  readonly #open = new SharedCapacity<string>(maxOpen, Infinity);
   readonly #ofConnection = new WeakMap<object, number>();
   /** A client of 2025 cancels a request by a notification, and leaves its connection open. */
   readonly #cancellable = new Map<string, McpResponse>();

@@ -11,7 +11,7 @@ import { followInTurns, priceOfTelling } from '../events/new-events.ts';
 import { smallBodyBytes } from '../port/open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from '../route.ts';
 import { sizeOf } from '../../wire/stream.ts';
-import { eventTurns } from '../../intake/stream-room.ts';
+import { eventTurns } from '../../intake/stream-limits.ts';
 
 const problemSchema = z.looseObject({ code: z.string(), detail: z.string() });
 

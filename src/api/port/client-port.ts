@@ -7,7 +7,7 @@ import { addToCount } from '../../core/counts.ts';
 import { maxHostLength } from './access.ts';
 import type { Authority } from './authority.ts';
 import { openFilesLimit } from './open-files.ts';
-import { cutOff, type PieceLimits, Pieces } from './pieces.ts';
+import { cutOff, type PieceLimits, ReadCostLimiter } from './pieces.ts';
 import { problem, rawProblem, type Problem } from '../problem.ts';
 import { sourceOf } from './source.ts';
 
@@ -118,12 +118,12 @@ function forget(this: ServerResponse): void {
 }
 
 /** Passes on the requests that are within the limits, each once its connection has answered the one before. */
-function oneByOne(handler: RequestListener, pieces: Pieces): RequestListener {
+function oneByOne(handler: RequestListener, readCosts: ReadCostLimiter): RequestListener {
   return (request, response) => {
     const { socket } = request;
     const excess = excessOf(request);
     // Node has dropped the headers beyond the limit, and this one may be among them.
-    pieces.watchBody(request, response, excess !== undefined || request.headers['transfer-encoding'] !== undefined);
+    readCosts.watchBody(request, response, excess !== undefined || request.headers['transfer-encoding'] !== undefined);
     const serve = (): void => {
       answers.set(socket, response);
       if (excess !== undefined) refuse(response, excess);
@@ -137,7 +137,7 @@ function oneByOne(handler: RequestListener, pieces: Pieces): RequestListener {
     const count = waiting.get(socket) ?? 0;
     if (count === maxWaiting || excess !== undefined) return cutOff(socket);
     waiting.set(socket, count + 1);
-    const free = pieces.holdWaiting(request);
+    const free = readCosts.holdWaiting(request);
     // The socket is not paused, because only a read shows that the client has left. A large body pauses it by itself.
     const goOn = (): void => {
       free();
@@ -177,8 +177,8 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
     // The offer of another protocol, such as the `h2c` of Java's HTTP client, is ignored (RFC 9110 §7.8).
     shouldUpgradeCallback: asksForWebSocket,
   };
-  const pieces = new Pieces(rest);
-  const listener = oneByOne(handler, pieces);
+  const readCosts = new ReadCostLimiter(rest);
+  const listener = oneByOne(handler, readCosts);
   const server =
     tls === undefined
       ? createServer(options, listener)
@@ -192,7 +192,7 @@ export function clientServer(handler: RequestListener, limits: Partial<PortLimit
   server.prependListener('tlsClientError', (_error: Error, socket: Duplex) => socket.destroy());
   server.on(tls === undefined ? 'connection' : 'secureConnection', (socket: Socket) => {
     socket.destroy = destroyCheaply;
-    pieces.watchConnection(socket);
+    readCosts.watchConnection(socket);
   });
   server.keepAliveTimeout = 72_000;
   server.timeout = silenceMs;

@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
-import { Chain } from '../../core/chain.ts';
+import { LinkedList } from '../../core/linked-list.ts';
 import type { Clock } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { systemClock } from '../../core/system-time.ts';
-import { Room, Share } from '../../intake/room.ts';
+import { SharedCapacity, CapacityShare } from '../../intake/shared-capacity.ts';
 import type { Interruption } from '../../node/service.ts';
 import { maxCommandBytes } from '../../wire/limits.ts';
 import { problemOf, type Problem } from '../problem.ts';
@@ -36,7 +36,7 @@ const full = (): QuorateError => new QuorateError(failure('overloaded', 'this no
 const stopping = new QuorateError(failure('unavailable', 'this node is stopping; ask another'));
 
 /** An interruption without the cost of an `AbortController`, which is a tenth of that of a small request. */
-class Cutoff implements Interruption {
+class LightAbort implements Interruption {
   readonly #listeners = new Set<() => void>();
   aborted = false;
   reason: unknown;
@@ -65,14 +65,14 @@ interface OpenResponse {
 
 /** The open requests. Limits the memory of their bodies and responses, and aborts them when the node stops. */
 export class OpenRequests {
-  readonly #waits = new Chain<Cutoff>();
-  readonly #writes = new Chain<Cutoff>();
+  readonly #waits = new LinkedList<LightAbort>();
+  readonly #writes = new LinkedList<LightAbort>();
   /** Keyed by the client's token, or by its address if it has none. */
-  readonly #room: Room<string>;
+  readonly #room: SharedCapacity<string>;
   /** Responses that have their room. */
   readonly #reserved = new WeakSet<object>();
   /** The room that each request keeps, by its response. */
-  readonly #kept = new WeakMap<object, Share<string>>();
+  readonly #kept = new WeakMap<object, CapacityShare<string>>();
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** When the requests of this turn have had their time; undefined before the first. */
   #turnEndsMs: number | undefined;
@@ -82,7 +82,7 @@ export class OpenRequests {
   #isStopping = false;
 
   constructor(maxBytes = maxOpenBytes, clock: Pick<Clock, 'monotonicMs'> = systemClock) {
-    this.#room = new Room(Infinity, maxBytes);
+    this.#room = new SharedCapacity(Infinity, maxBytes);
     this.#clock = clock;
   }
 
@@ -113,10 +113,10 @@ export class OpenRequests {
   }
 
   /** The room of a request, until its response closes. Most requests never need one. */
-  #shareOf(client: string, raw: FastifyReply['raw']): Share<string> {
+  #shareOf(client: string, raw: FastifyReply['raw']): CapacityShare<string> {
     const known = this.#kept.get(raw);
     if (known !== undefined) return known;
-    const share = new Share(this.#room, client);
+    const share = new CapacityShare(this.#room, client);
     raw.once('close', () => share.leave());
     this.#kept.set(raw, share);
     return share;
@@ -206,16 +206,16 @@ export class OpenRequests {
    * comes when the node begins to stop; for writes, when the grace period ends.
    */
   signalOf(response: OpenResponse, isWait: boolean): Interruption {
-    const cutoff = new Cutoff();
-    if (response.destroyed || (isWait && this.#isStopping)) cutoff.abort(stopping);
-    if (response.destroyed) return cutoff;
+    const lightAbort = new LightAbort();
+    if (response.destroyed || (isWait && this.#isStopping)) lightAbort.abort(stopping);
+    if (response.destroyed) return lightAbort;
     const open = isWait ? this.#waits : this.#writes;
-    const link = open.add(cutoff);
+    const link = open.add(lightAbort);
     response.once('close', () => {
       open.delete(link);
-      if (!response.writableFinished) cutoff.abort();
+      if (!response.writableFinished) lightAbort.abort();
     });
-    return cutoff;
+    return lightAbort;
   }
 
   /** Rejects new requests and aborts waiting ones. Call `end` to abort the writes as well. */

@@ -2,8 +2,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { backgroundTimers, systemClock } from '../../core/system-time.ts';
-import { Room, Share } from '../../intake/room.ts';
-import { CostlyReads, type Pausable } from '../../intake/costly-reads.ts';
+import { SharedCapacity, CapacityShare } from '../../intake/shared-capacity.ts';
+import { ReadThrottle, type Pausable } from '../../intake/read-throttle.ts';
 import { sourceOf } from './source.ts';
 
 // Bytes arrive in pieces: packets, records of TLS, and chunks. Each costs time and memory, even if it is a single byte.
@@ -58,12 +58,12 @@ const textBytes = 32;
 const chunkBytes = 200;
 /** So much may wait on a connection whatever the others have. */
 const minWaitingBytes = 8 * 1024;
-const shares = new WeakMap<Duplex, Share<string>>();
+const shares = new WeakMap<Duplex, CapacityShare<string>>();
 
-function shareOf(socket: Socket, room: Room<string>): Share<string> {
+function shareOf(socket: Socket, room: SharedCapacity<string>): CapacityShare<string> {
   const known = shares.get(socket);
   if (known !== undefined) return known;
-  const share = new Share(room, sourceOf(socket.remoteAddress), minWaitingBytes);
+  const share = new CapacityShare(room, sourceOf(socket.remoteAddress), minWaitingBytes);
   shares.set(socket, share);
   if (socket.destroyed) share.leave();
   else socket.once('close', () => share.leave());
@@ -74,7 +74,7 @@ function shareOf(socket: Socket, room: Room<string>): Share<string> {
  * Counts the memory of a waiting request until the returned function is called, and closes its connection if there is
  * no room. Node reads the headers and some of the body of each, which is a megabyte for a connection.
  */
-function holdWaiting(request: IncomingMessage, room: Room<string>): () => void {
+function holdWaiting(request: IncomingMessage, room: SharedCapacity<string>): () => void {
   const { socket, rawHeaders, url = '' } = request;
   const share = shareOf(socket, room);
   let isWaiting = true;
@@ -125,13 +125,13 @@ interface ChunkPool {
 
 const takeChunk = (pool: ChunkPool): boolean => countChunk(pool) <= pool.perSecond;
 
-const chunkRooms = new WeakMap<ChunkPool, { readonly second: number; readonly room: Room<string> }>();
+const chunkRooms = new WeakMap<ChunkPool, { readonly second: number; readonly room: SharedCapacity<string> }>();
 
 /** Takes a chunk from the address's share of the pool, so that its flood leaves some for the others. */
 function takeChunkFor(source: string, pool: ChunkPool): boolean {
   const second = currentSecond();
   let current = chunkRooms.get(pool);
-  if (current?.second !== second) chunkRooms.set(pool, (current = { second, room: new Room(pool.perSecond, Infinity) }));
+  if (current?.second !== second) chunkRooms.set(pool, (current = { second, room: new SharedCapacity(pool.perSecond, Infinity) }));
   return current.room.take(source, 0);
 }
 
@@ -176,15 +176,15 @@ function pausableOf(socket: Socket & { readonly _handle?: Handle | null }): Paus
 const pieceMs = 0.004;
 
 /** Limits the time and memory that tiny packets and chunks cost, over all connections of a server. */
-export class Pieces {
+export class ReadCostLimiter {
   readonly #pools: Readonly<Record<'own' | 'shared', ChunkPool>>;
-  readonly #room: Room<string>;
-  readonly #reads = new CostlyReads(backgroundTimers, () => this.#pausables.values());
+  readonly #room: SharedCapacity<string>;
+  readonly #reads = new ReadThrottle(backgroundTimers, () => this.#pausables.values());
   readonly #pausables = new Map<Socket, Pausable>();
 
   constructor({ ownChunks, sharedChunks, waitingBytes }: PieceLimits) {
     this.#pools = { own: { perSecond: ownChunks }, shared: { perSecond: sharedChunks } };
-    this.#room = new Room(Infinity, waitingBytes);
+    this.#room = new SharedCapacity(Infinity, waitingBytes);
   }
 
   /** Call this after Node has given the connection its parser. */

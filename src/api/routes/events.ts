@@ -2,8 +2,8 @@ import { eventsQuery } from '../../contract/requests/events.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { clusterHeader } from '../../core/proofs.ts';
 import { systemTimers } from '../../core/system-time.ts';
-import { Room, Share } from '../../intake/room.ts';
-import { eventTurns, SendersRoom } from '../../intake/stream-room.ts';
+import { SharedCapacity, CapacityShare } from '../../intake/shared-capacity.ts';
+import { eventTurns, CapacityBySender } from '../../intake/stream-limits.ts';
 import type { NodeService } from '../../node/service.ts';
 import { isNewAfter, newLogGap, type ToldEvent } from '../../replica/event-log.ts';
 import { maySee } from '../callers.ts';
@@ -30,8 +30,8 @@ const maxReaders = 4096;
 export function eventRoutes(node: NodeService): Route[] {
   const open = new Set<() => void>();
   /** By token, or by address without one. */
-  const readers = new Room<string>(maxReaders, Infinity);
-  const unsent = new SendersRoom(Infinity, maxAllUnsentBytes);
+  const readers = new SharedCapacity<string>(maxReaders, Infinity);
+  const unsent = new CapacityBySender(Infinity, maxAllUnsentBytes);
   const turns = eventTurns(systemTimers);
   const rows = new RowEvents(node);
   // Readers resume at another node.
@@ -72,7 +72,7 @@ export function eventRoutes(node: NodeService): Route[] {
               maySee({ refusalOf: (_, subject) => refusal(subject) }, event),
           );
         const { raw } = own;
-        const share = new Share(unsent, by ?? { address: client }, minUnsentBytes);
+        const share = new CapacityShare(unsent, by ?? { address: client }, minUnsentBytes);
         const fits = (bytes: number): boolean => raw.writableLength + bytes <= maxUnsentBytes && share.fits(bytes);
         const missed = start === undefined ? [] : [...(isStranger ? [newLogGap] : []), ...wantedOf(node.eventsAfter(start, place.ts))];
         const past = eventsText(missed, place, fits);

@@ -2,7 +2,7 @@ import { readQuery } from '../../contract/requests/general.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
 import type { Timers } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { Room, Share } from '../../intake/room.ts';
+import { SharedCapacity, CapacityShare } from '../../intake/shared-capacity.ts';
 import type { NodeService } from '../../node/service.ts';
 import { firstIndexOf, type Task } from '../../tasks/task.ts';
 import { findTask } from '../find-task.ts';
@@ -22,8 +22,8 @@ const overloaded = failure('overloaded', 'this node has too many followers of ta
 const contentType = 'text/event-stream';
 
 export function followRoute(node: NodeService, timers: Pick<Timers, 'after'>): Route {
-  const followers = new Room<string | undefined>(maxFollowers, Infinity);
-  const unsent = new Room<string | undefined>(Infinity, maxUnsentBytes);
+  const followers = new SharedCapacity<string | undefined>(maxFollowers, Infinity);
+  const unsent = new SharedCapacity<string | undefined>(Infinity, maxUnsentBytes);
   return route({
     method: 'GET',
     path: '/v1/tasks/:id/follow',
@@ -46,7 +46,7 @@ export function followRoute(node: NodeService, timers: Pick<Timers, 'after'>): R
       };
       await catchUp();
       const root = await rootOf(node, id, position, bounds);
-      const share = new Share(unsent, by, minUnsentBytes);
+      const share = new CapacityShare(unsent, by, minUnsentBytes);
       const hold = (bytes: number): (() => void) => {
         if (!share.take(bytes)) throw new QuorateError(overloaded);
         return () => share.free(bytes);

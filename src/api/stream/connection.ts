@@ -35,12 +35,12 @@ import {
   ticketFor,
   touchFor,
 } from './requests.ts';
-import { Arrivals } from './arrivals.ts';
+import { ReceiveQuota } from './receive-quota.ts';
 import { EventFeed } from './events.ts';
-import { Handovers } from './handovers.ts';
-import { Replies } from './replies.ts';
+import { UnconfirmedTasks } from './unconfirmed-tasks.ts';
+import { ReplyQueue } from './reply-queue.ts';
 import { ResultWaits } from './result-waits.ts';
-import { type LargeValue, pastBytes, placeIn, type StreamPlace, streamRoom } from '../../intake/stream-room.ts';
+import { type LargeValue, pastBytes, streamSharesOf, type StreamShares, streamLimitsOf } from '../../intake/stream-limits.ts';
 import { floorRefusal } from '../../state/versions.ts';
 
 /** Limit on the unanswered requests of one connection: as many as one session may have in flight. */
@@ -102,17 +102,17 @@ export class ClientConnection {
   readonly #node: StreamService;
   readonly #timers: Timers;
   readonly #logger: Logger;
-  readonly #room: StreamPlace;
+  readonly #room: StreamShares;
   readonly #caller: Caller;
   readonly #streams: Set<object>;
-  readonly #replies: Replies;
+  readonly #replies: ReplyQueue;
   /** Unanswered requests by id, with a way to end those that may wait long; writes are only counted. */
   readonly #requests = new TransientMap<number, AbortController | undefined>();
   #writes = 0;
   /** Made on first use, because the streams of workers have none. */
   #results: ResultWaits | undefined;
-  readonly #arrivals: Arrivals;
-  readonly #handovers: Handovers;
+  readonly #receiveQuota: ReceiveQuota;
+  readonly #unconfirmedTasks: UnconfirmedTasks;
   /** The ends of the chain of messages that have arrived. A long array would be slow to shift. */
   #oldest: Message | undefined;
   #newest: Message | undefined;
@@ -136,26 +136,26 @@ export class ClientConnection {
     node: StreamService,
     logger: Logger,
     timers: Timers,
-    room = streamRoom(timers),
+    room = streamLimitsOf(timers),
     caller: Caller = anyone,
     address = '',
   ) {
     this.#caller = caller;
     this.#streams = room.streams.add(this);
     this.#socket = socket;
-    this.#room = placeIn(room, caller.id ?? { address });
-    this.#arrivals = new Arrivals(this.#room.messages, () => socket.terminate());
-    this.#handovers = new Handovers(node, timers);
+    this.#room = streamSharesOf(room, caller.id ?? { address });
+    this.#receiveQuota = new ReceiveQuota(this.#room.messages, () => socket.terminate());
+    this.#unconfirmedTasks = new UnconfirmedTasks(node, timers);
     this.#node = node;
     this.#timers = timers;
     this.#logger = logger;
-    this.#replies = new Replies(socket, this.#room, timers, () => this.#sayHello());
+    this.#replies = new ReplyQueue(socket, this.#room, timers, () => this.#sayHello());
     socket.on('message', (data) => this.#onMessage(data));
     socket.on('pong', () => {
       this.#isHeard = true;
-      this.#arrivals.onControl();
+      this.#receiveQuota.onControl();
     });
-    socket.on('ping', () => this.#arrivals.onControl());
+    socket.on('ping', () => this.#receiveQuota.onControl());
     socket.on('error', (error) => logger.debug({ error: error.message }, 'client stream failed'));
     socket.on('close', (code) => this.#onClose(code));
     this.#sayHello();
@@ -166,7 +166,7 @@ export class ClientConnection {
     this.#streams.delete(this);
     this.#endPings();
     this.#replies.close();
-    this.#handovers.close();
+    this.#unconfirmedTasks.close();
     this.#results?.close();
     this.#oldest = this.#newest = undefined;
     for (const wait of this.#requests.values()) wait?.abort();
@@ -235,22 +235,22 @@ export class ClientConnection {
 
   /** Called with all that the socket reads. */
   onBytes(chunk: Uint8Array): void {
-    this.#handovers.hear();
-    this.#arrivals.onBytes(chunk);
+    this.#unconfirmedTasks.hear();
+    this.#receiveQuota.onBytes(chunk);
   }
 
   #onMessage(data: unknown): void {
     this.#isHeard = true;
-    this.#handovers.hear();
+    this.#unconfirmedTasks.hear();
     const before = this.#newest;
-    const message = { data, arrived: this.#arrivals.take(), next: 0 };
+    const message = { data, arrived: this.#receiveQuota.take(), next: 0 };
     this.#newest = message;
     if (before === undefined) {
       this.#oldest = message;
       this.#work();
     } else {
       before.following = message;
-      this.#arrivals.count(waitingBytes, message.arrived);
+      this.#receiveQuota.count(waitingBytes, message.arrived);
     }
   }
 
@@ -273,7 +273,7 @@ export class ClientConnection {
 
   /** The requests in a message. There are none if it is not valid, and the connection is closed. */
   #decode(data: unknown, arrived: Arrived): readonly StreamRequest[] {
-    const requests = requestsIn(data, this.#room.values, (bytes) => this.#arrivals.count(bytes, arrived));
+    const requests = requestsIn(data, this.#room.values, (bytes) => this.#receiveQuota.count(bytes, arrived));
     if (requests !== undefined) return requests;
     this.#socket.close(1007, `a message is a msgpack array of at most ${maxRequests} times [id, kind, ...]`);
     return [];
@@ -468,7 +468,7 @@ export class ClientConnection {
     if (signal?.aborted === true) return [];
     this.#speaksFor(agent, generation);
     const inTurn = this.#replies.inTurn.bind(this.#replies, id);
-    return claimFor(this.#caller, node, claim, signal, inTurn, this.#handovers);
+    return claimFor(this.#caller, node, claim, signal, inTurn, this.#unconfirmedTasks);
   }
 
   /** A `tail` has a signal, and waits for a step after `from`. */

@@ -30,8 +30,8 @@ import { decodeRequests, maxStreamMessageBytes, sizeOf, type StreamRequest } fro
 import type { Caller } from '../callers.ts';
 import { streamNeeds } from '../needs.ts';
 import type { ClientTurns } from '../../intake/fair-turns.ts';
-import type { Handovers } from './handovers.ts';
-import type { LargeValue } from '../../intake/stream-room.ts';
+import type { UnconfirmedTasks } from './unconfirmed-tasks.ts';
+import type { LargeValue } from '../../intake/stream-limits.ts';
 
 /** Limit on the requests in one message. */
 export const maxRequests = 65_536;
@@ -131,7 +131,7 @@ export async function claimFor(
   { request, form }: StreamClaim,
   signal: AbortSignal | undefined,
   inTurn: (make: () => LargeValue, bytes: number) => unknown,
-  handovers: Handovers,
+  unconfirmedTasks: UnconfirmedTasks,
 ): Promise<unknown> {
   const tasks = await node.claim(request, { signal });
   const bytes = answerLength(tasks);
@@ -139,7 +139,7 @@ export async function claimFor(
     return await inTurn(() => {
       const refused = caller.refusalOf('work');
       if (refused !== undefined) throw new QuorateError(refused);
-      handovers.add(request.agent, tasks, bytes);
+      unconfirmedTasks.add(request.agent, tasks, bytes);
       return [form === 'runs' ? runsOf(tasks) : tasks, bytes];
     }, bytes);
   } catch (error) {

@@ -1,17 +1,17 @@
-import { Chain } from '../../core/chain.ts';
+import { LinkedList } from '../../core/linked-list.ts';
 import type { Timers } from '../../core/clock.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { type TaskId, taskId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import { TransientMap } from '../../core/transient-map.ts';
-import type { StreamPlace } from '../../intake/stream-room.ts';
+import type { StreamShares } from '../../intake/stream-limits.ts';
 import type { NodeService } from '../../node/service.ts';
 import { isTerminal } from '../../tasks/task.ts';
 import type { FieldReader } from '../../wire/reader.ts';
 import { failureReply, type StreamReply } from '../../wire/stream.ts';
 import type { Caller } from '../callers.ts';
 import { type TaskReader, taskRecord } from '../task-record.ts';
-import type { Replies } from './replies.ts';
+import type { ReplyQueue } from './reply-queue.ts';
 import { checkCell, checkRequest, failureOf } from './requests.ts';
 
 /** Time between two checks that this node still follows the log, and that the client may still read. */
@@ -24,8 +24,8 @@ const aborted = failure('aborted', 'the request was aborted');
 interface ResultParts {
   readonly node: TaskReader & Pick<NodeService, 'atReadPoint' | 'watchTask' | 'cells'>;
   readonly caller: Caller;
-  readonly replies: Replies;
-  readonly room: Pick<StreamPlace, 'results' | 'turns'>;
+  readonly replies: ReplyQueue;
+  readonly room: Pick<StreamShares, 'results' | 'turns'>;
   readonly timers: Timers;
   readonly logger: Logger;
 }
@@ -47,7 +47,7 @@ export class ResultWaits {
   /** The waits for the next read; undefined if no read is planned. */
   #unread: Wait[] | undefined;
   /** Waits whose records are to be sent. The disk is slow, so the tasks in the state have a queue of their own. */
-  readonly #ended = { state: new Chain<Wait>(), history: new Chain<Wait>() };
+  readonly #ended = { state: new LinkedList<Wait>(), history: new LinkedList<Wait>() };
   #cancelRecheck: (() => void) | undefined;
 
   constructor(parts: ResultParts) {
@@ -131,7 +131,7 @@ export class ResultWaits {
   }
 
   /** Builds one record at a time, and only as fast as the client reads. A wait stays first in its queue until then. */
-  async #sendAll(queue: Chain<Wait>): Promise<void> {
+  async #sendAll(queue: LinkedList<Wait>): Promise<void> {
     for (let link = queue.first; link !== undefined; link = queue.first) {
       const wait = link.item;
       await new Promise<void>((resolve) => this.#takeTurn(resolve));

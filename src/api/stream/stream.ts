@@ -11,13 +11,13 @@ import { awaitsFloor, reachFloor } from '../below-floor.ts';
 import { type Access, anyone, bearerOf, type Caller } from '../callers.ts';
 import { isAnswering } from '../port/client-port.ts';
 import { ClientConnection } from './connection.ts';
-import { CostlyReads } from '../../intake/costly-reads.ts';
+import { ReadThrottle } from '../../intake/read-throttle.ts';
 import { failureOf } from './requests.ts';
 import type { NodeDrain } from '../port/node-drain.ts';
 import { foreignUser, pathOf, problem, problemOf, rawProblem, removedNode, type Problem } from '../problem.ts';
 import type { SocketOwners } from '../port/socket-owners.ts';
 import { sourceOf } from '../port/source.ts';
-import { streamRoom } from '../../intake/stream-room.ts';
+import { streamLimitsOf } from '../../intake/stream-limits.ts';
 
 /** Enough for the largest message in fragments of 4 KiB. */
 const maxFragments = maxStreamMessageBytes / 4096 + 1;
@@ -48,8 +48,8 @@ export function attachStream(server: Server, node: NodeService, { guard, owners,
     socket.end(rawProblem(problem(400, 'invalid_argument', message)), () => socket.destroy());
     node.onRequest({ method: 'GET', route: '/v1/stream', code: 400, seconds: 0 });
   });
-  const room = streamRoom(backgroundTimers);
-  const reads = new CostlyReads(backgroundTimers, () => sockets.clients);
+  const room = streamLimitsOf(backgroundTimers);
+  const reads = new ReadThrottle(backgroundTimers, () => sockets.clients);
   // Outside of the upgrade, or each stream's listeners would keep its request in memory.
   const serve = (client: WebSocket, socket: Duplex, caller: Caller, source: string): void => {
     const connection = new ClientConnection(client, node, logger, backgroundTimers, room, caller, source);

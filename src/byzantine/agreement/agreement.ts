@@ -144,12 +144,12 @@ export class Agreement {
   #propose(): boolean {
     const { view, proposed } = this.#own;
     if (proposed !== undefined || this.leaderOf(view) !== this.#self) return false;
-    const value = this.wishes().find((candidate) => this.#candidates.isValid(candidate));
+    const value = this.safeValues().find((candidate) => this.#candidates.isValid(candidate));
     return value !== undefined && this.#change({ proposed: value });
   }
 
   /** The values that are safe to propose as the leader of this view, best first, with or without a witness. */
-  wishes(): Value[] {
+  safeValues(): Value[] {
     const wishes = new Set<Value>();
     const votes = this.#statements.flatMap((s) => s?.frozen[2] ?? []).toSorted((a, b) => b.view - a.view);
     for (const { value } of votes) wishes.add(value);

@@ -2,11 +2,11 @@ import type { Candidates } from './agreement.ts';
 import type { BallotBox, BallotVerdict } from '../ballots/ballot-box.ts';
 import { ignored, rejected, taken } from '../ballots/ballot-box.ts';
 import type { MemberIndex } from '../epoch.ts';
-import type { Motion } from '../ballots/ballot.ts';
+import type { ProposalFacts } from '../ballots/ballot.ts';
 import type { Statement } from './statement.ts';
 import { valuesOf } from './statement.ts';
 import { faultOf } from '../ballots/tally.ts';
-import type { Notary, Value, Witness } from '../ballots/witness.ts';
+import type { VoteCrypto, Value, Witness } from '../ballots/witness.ts';
 
 /**
  * Limit of the witnesses that are kept for this member's statements. Beyond it, the oldest witness whose value the
@@ -20,18 +20,18 @@ export const maxWitnesses = 32;
  * that each member sent.
  */
 export class Witnesses implements Candidates {
-  readonly #motion: Motion;
-  readonly #notary: Notary;
+  readonly #proposalFacts: ProposalFacts;
+  readonly #voteCrypto: VoteCrypto;
   readonly #box: BallotBox;
   readonly #kept: Map<Value, Witness>;
   readonly #offered: (Witness | undefined)[];
 
-  constructor(motion: Motion, notary: Notary, box: BallotBox, kept: readonly Witness[]) {
-    this.#motion = motion;
-    this.#notary = notary;
+  constructor(proposalFacts: ProposalFacts, voteCrypto: VoteCrypto, box: BallotBox, kept: readonly Witness[]) {
+    this.#proposalFacts = proposalFacts;
+    this.#voteCrypto = voteCrypto;
     this.#box = box;
     this.#kept = new Map(kept.map((witness) => [witness.value, witness]));
-    this.#offered = Array.from({ length: motion.n }, () => undefined);
+    this.#offered = Array.from({ length: proposalFacts.n }, () => undefined);
   }
 
   get conclusive(): Value | undefined {
@@ -58,7 +58,7 @@ export class Witnesses implements Candidates {
   offer(from: MemberIndex, witness: Witness): BallotVerdict {
     if (this.isValid(witness.value)) return ignored;
     const recognised = this.#box.recognise(witness);
-    const fault = faultOf(this.#motion, this.#notary, recognised, this.#box.has);
+    const fault = faultOf(this.#proposalFacts, this.#voteCrypto, recognised, this.#box.has);
     if (fault !== undefined) return rejected(`bad witness: ${fault}`);
     this.#offered[from] = recognised;
     for (const ballot of recognised.ballots) this.#box.addBallot(ballot, 'checked');

@@ -1,9 +1,18 @@
-import { bitmapOf, isBallotFor, isExpiryFor, isWithin, type Motion, type SignedBallot, type SignedExpiry, withBit } from './ballot.ts';
+import {
+  bitmapOf,
+  isBallotFor,
+  isExpiryFor,
+  isWithin,
+  type ProposalFacts,
+  type SignedBallot,
+  type SignedExpiry,
+  withBit,
+} from './ballot.ts';
 import { equalBytes } from '../../core/bytes.ts';
 import type { MemberIndex } from '../epoch.ts';
 import type { Evidence } from '../evidence.ts';
 import { Tally } from './tally.ts';
-import type { Notary, Outcome, Witness } from './witness.ts';
+import type { VoteCrypto, Outcome, Witness } from './witness.ts';
 
 /** The result of handling a message. `rejected` means provably wrong: it counts against the sender. */
 export type BallotVerdict = { readonly type: 'taken' | 'ignored' } | { readonly type: 'rejected'; readonly why: string };
@@ -26,8 +35,8 @@ interface Slot<T> {
  * result, once found, is kept.
  */
 export class BallotBox {
-  readonly #motion: Motion;
-  readonly #notary: Notary;
+  readonly #proposalFacts: ProposalFacts;
+  readonly #voteCrypto: VoteCrypto;
   readonly #ballots: (Slot<SignedBallot> | undefined)[];
   readonly #expiries: (Slot<SignedExpiry> | undefined)[];
   readonly #evidence: Evidence[] = [];
@@ -38,23 +47,23 @@ export class BallotBox {
   #conclusive: Witness | undefined;
   #afterExpiry: Witness | undefined;
 
-  constructor(motion: Motion, notary: Notary) {
-    this.#motion = motion;
-    this.#notary = notary;
-    this.#tally = new Tally(motion);
-    this.#ballots = Array.from({ length: motion.n }, () => undefined);
-    this.#expiries = Array.from({ length: motion.n }, () => undefined);
-    this.#ballotBits = bitmapOf(motion.n, () => false);
+  constructor(proposalFacts: ProposalFacts, voteCrypto: VoteCrypto) {
+    this.#proposalFacts = proposalFacts;
+    this.#voteCrypto = voteCrypto;
+    this.#tally = new Tally(proposalFacts);
+    this.#ballots = Array.from({ length: proposalFacts.n }, () => undefined);
+    this.#expiries = Array.from({ length: proposalFacts.n }, () => undefined);
+    this.#ballotBits = bitmapOf(proposalFacts.n, () => false);
     this.#expiryBits = this.#ballotBits;
   }
 
   /** Adds a ballot. A voter's second, different ballot is evidence. The signature is checked last, if `unchecked`. */
   addBallot(signed: SignedBallot, signature: 'checked' | 'unchecked' = 'unchecked'): BallotVerdict {
     const { ballot } = signed;
-    if (!isBallotFor(this.#motion, ballot)) return rejected('malformed ballot');
+    if (!isBallotFor(this.#proposalFacts, ballot)) return rejected('malformed ballot');
     const slot = this.#ballots[ballot.voter];
     if (slot?.second !== undefined || (slot !== undefined && equalBytes(slot.first.ballot.choices, ballot.choices))) return ignored;
-    if (signature === 'unchecked' && !this.#notary.isBallotSigned(signed)) return rejected('ballot not signed by its voter');
+    if (signature === 'unchecked' && !this.#voteCrypto.isBallotSigned(signed)) return rejected('ballot not signed by its voter');
     const { proposal, voter } = ballot;
     if (slot === undefined) {
       this.#ballots[voter] = { first: signed, second: undefined };
@@ -72,10 +81,10 @@ export class BallotBox {
   /** Like `addBallot`, except that an expiry with all items of the earlier one and more replaces it. */
   addExpiry(signed: SignedExpiry, signature: 'checked' | 'unchecked' = 'unchecked'): BallotVerdict {
     const { expiry } = signed;
-    if (!isExpiryFor(this.#motion, expiry)) return rejected('malformed expiry');
+    if (!isExpiryFor(this.#proposalFacts, expiry)) return rejected('malformed expiry');
     const slot = this.#expiries[expiry.voter];
     if (slot?.second !== undefined || (slot !== undefined && isWithin(expiry.items, slot.first.expiry.items))) return ignored;
-    if (signature === 'unchecked' && !this.#notary.isExpirySigned(signed)) return rejected('expiry not signed by its voter');
+    if (signature === 'unchecked' && !this.#voteCrypto.isExpirySigned(signed)) return rejected('expiry not signed by its voter');
     const { proposal, voter } = expiry;
     if (slot !== undefined) this.#tally.expiry(slot.first.expiry, -1);
     if (slot === undefined || isWithin(slot.first.expiry.items, expiry.items)) {
@@ -179,8 +188,8 @@ export class BallotBox {
   }
 
   #witness(outcome: Outcome | undefined, expiries: readonly SignedExpiry[]): Witness | undefined {
-    const { proposal } = this.#motion;
-    return outcome && { proposal, value: this.#notary.valueOf(proposal, outcome), outcome, ballots: counted(this.#ballots), expiries };
+    const { proposal } = this.#proposalFacts;
+    return outcome && { proposal, value: this.#voteCrypto.valueOf(proposal, outcome), outcome, ballots: counted(this.#ballots), expiries };
   }
 }
 

@@ -49,7 +49,7 @@ export interface SignedExpiry {
 }
 
 /** The facts about a proposal and its voters that the engine needs. */
-export interface Motion {
+export interface ProposalFacts {
   readonly proposal: ProposalId;
   /** The number of members in the epoch. */
   readonly n: number;
@@ -62,11 +62,11 @@ export interface Motion {
 }
 
 /** Returns true if every field is in range. Does not check the signature. */
-export const isBallotFor = ({ proposal, n, items, options }: Motion, { proposal: id, voter, choices }: Ballot): boolean =>
+export const isBallotFor = ({ proposal, n, items, options }: ProposalFacts, { proposal: id, voter, choices }: Ballot): boolean =>
   id === proposal && voter < n && choices.length === items && choices.every((choice) => choice < options || choice === abstain);
 
 /** Returns true if every field is in range. Does not check the signature. */
-export const isExpiryFor = ({ proposal, n, items }: Motion, expiry: Expiry): boolean =>
+export const isExpiryFor = ({ proposal, n, items }: ProposalFacts, expiry: Expiry): boolean =>
   expiry.proposal === proposal && expiry.voter < n && isBitmap(expiry.items, items);
 
 /** True for a bitmap of `length` bits with spare bits 0. */

@@ -5,19 +5,19 @@ import {
   hasBit,
   isBallotFor,
   isExpiryFor,
-  type Motion,
+  type ProposalFacts,
   type SignedBallot,
   type SignedExpiry,
 } from './ballot.ts';
 import { byzantineQuorum } from '../quorum.ts';
-import { expired, type Notary, type Outcome, split, type Witness } from './witness.ts';
+import { expired, type VoteCrypto, type Outcome, split, type Witness } from './witness.ts';
 
 /**
  * Counts ballots and expiries by item. The caller passes well-formed ones, at most one of each per voter. Adding one
  * takes the same time however many there are.
  */
 export class Tally {
-  readonly #motion: Motion;
+  readonly #proposalFacts: ProposalFacts;
   readonly #quorum: number;
   /** The number of ballots for each option of each item. */
   readonly #support: Uint8Array;
@@ -25,16 +25,16 @@ export class Tally {
   readonly #expiries: Uint8Array;
   #ballots = 0;
 
-  constructor(motion: Motion) {
-    this.#motion = motion;
-    this.#quorum = byzantineQuorum(motion.n);
-    this.#support = new Uint8Array(motion.items * motion.options);
-    this.#expiries = new Uint8Array(motion.items);
+  constructor(proposalFacts: ProposalFacts) {
+    this.#proposalFacts = proposalFacts;
+    this.#quorum = byzantineQuorum(proposalFacts.n);
+    this.#support = new Uint8Array(proposalFacts.items * proposalFacts.options);
+    this.#expiries = new Uint8Array(proposalFacts.items);
   }
 
   /** Adds the ballot, or removes it if `by` is -1. */
   ballot({ choices }: Ballot, by: 1 | -1 = 1): void {
-    const { options } = this.#motion;
+    const { options } = this.#proposalFacts;
     this.#ballots += by;
     for (let item = 0; item < choices.length; item++) {
       const choice = choices[item] ?? options;
@@ -44,7 +44,7 @@ export class Tally {
 
   /** Adds the expiry, or removes it if `by` is -1. */
   expiry({ items }: Expiry, by: 1 | -1 = 1): void {
-    for (let item = 0; item < this.#motion.items; item++) if (hasBit(items, item)) add(this.#expiries, item, by);
+    for (let item = 0; item < this.#proposalFacts.items; item++) if (hasBit(items, item)) add(this.#expiries, item, by);
   }
 
   /**
@@ -52,7 +52,7 @@ export class Tally {
    * `split` if the missing ballots can't give any option enough. Further ballots never change it.
    */
   byBallots(item: number): number | undefined {
-    const { n, options, minSupport } = this.#motion;
+    const { n, options, minSupport } = this.#proposalFacts;
     let best = 0;
     let bestSupport = 0;
     for (let option = 0; option < options; option++) {
@@ -83,11 +83,11 @@ export class Tally {
 
   /** A bitmap of the items without a conclusive result. */
   get openItems(): Uint8Array {
-    return bitmapOf(this.#motion.items, (item) => this.byBallots(item) === undefined);
+    return bitmapOf(this.#proposalFacts.items, (item) => this.byBallots(item) === undefined);
   }
 
   #outcome(of: (item: number) => number | undefined): Outcome | undefined {
-    const outcome = new Uint8Array(this.#motion.items);
+    const outcome = new Uint8Array(this.#proposalFacts.items);
     for (let item = 0; item < outcome.length; item++) {
       const decided = of(item);
       if (decided === undefined) return undefined;
@@ -102,8 +102,8 @@ const add = (counts: Uint8Array, place: number, by: 1 | -1): void => {
 };
 
 /** Counts these ballots and expiries, at most one of each per voter. */
-export function tallyOf(motion: Motion, ballots: readonly SignedBallot[], expiries: readonly SignedExpiry[]): Tally {
-  const tally = new Tally(motion);
+export function tallyOf(proposalFacts: ProposalFacts, ballots: readonly SignedBallot[], expiries: readonly SignedExpiry[]): Tally {
+  const tally = new Tally(proposalFacts);
   for (const { ballot } of ballots) tally.ballot(ballot);
   for (const { expiry } of expiries) tally.expiry(expiry);
   return tally;
@@ -114,23 +114,23 @@ export function tallyOf(motion: Motion, ballots: readonly SignedBallot[], expiri
  * Cheap checks come first, and signatures that `isKnown` vouches for are not checked again.
  */
 export function faultOf(
-  motion: Motion,
-  notary: Notary,
+  proposalFacts: ProposalFacts,
+  voteCrypto: VoteCrypto,
   { proposal, value, outcome, ballots, expiries }: Witness,
   isKnown: (signed: SignedBallot | SignedExpiry) => boolean = () => false,
 ): string | undefined {
-  if (proposal !== motion.proposal) return 'it is for a different proposal';
-  if (outcome.length !== motion.items) return 'its outcome must have one byte per item';
-  if (ballots.length > motion.n || expiries.length > motion.n) return 'it has more ballots or expiries than members';
-  if (!ballots.every(({ ballot }) => isBallotFor(motion, ballot))) return 'a ballot is malformed';
-  if (!expiries.every(({ expiry }) => isExpiryFor(motion, expiry))) return 'an expiry is malformed';
+  if (proposal !== proposalFacts.proposal) return 'it is for a different proposal';
+  if (outcome.length !== proposalFacts.items) return 'its outcome must have one byte per item';
+  if (ballots.length > proposalFacts.n || expiries.length > proposalFacts.n) return 'it has more ballots or expiries than members';
+  if (!ballots.every(({ ballot }) => isBallotFor(proposalFacts, ballot))) return 'a ballot is malformed';
+  if (!expiries.every(({ expiry }) => isExpiryFor(proposalFacts, expiry))) return 'an expiry is malformed';
   if (new Set(ballots.map(({ ballot }) => ballot.voter)).size < ballots.length) return 'it has two ballots from one voter';
   if (new Set(expiries.map(({ expiry }) => expiry.voter)).size < expiries.length) return 'it has two expiries from one voter';
-  const tally = tallyOf(motion, ballots, expiries);
+  const tally = tallyOf(proposalFacts, ballots, expiries);
   const wrong = outcome.findIndex((claimed, item) => !(claimed === expired ? tally.isExpired(item) : tally.byBallots(item) === claimed));
   if (wrong >= 0) return `its ballots do not show the outcome of item ${wrong}`;
-  if (notary.valueOf(proposal, outcome) !== value) return 'its value is not the digest of its outcome';
-  if (!ballots.every((ballot) => isKnown(ballot) || notary.isBallotSigned(ballot))) return 'a ballot is not signed by its voter';
-  if (!expiries.every((expiry) => isKnown(expiry) || notary.isExpirySigned(expiry))) return 'an expiry is not signed by its voter';
+  if (voteCrypto.valueOf(proposal, outcome) !== value) return 'its value is not the digest of its outcome';
+  if (!ballots.every((ballot) => isKnown(ballot) || voteCrypto.isBallotSigned(ballot))) return 'a ballot is not signed by its voter';
+  if (!expiries.every((expiry) => isKnown(expiry) || voteCrypto.isExpirySigned(expiry))) return 'an expiry is not signed by its voter';
   return undefined;
 }

@@ -24,7 +24,7 @@ export interface Witness {
 }
 
 /** Hashes and signature checks, which the engine needs but does not implement. They are deterministic. */
-export interface Notary {
+export interface VoteCrypto {
   /** The digest of the proposal id and the outcome. */
   valueOf(proposal: ProposalId, outcome: Outcome): Value;
   /** True if the voter signed the ballot. The caller has checked that it is well formed. */

@@ -159,10 +159,11 @@ export class OwnTicket {
   }
 
   async #keepReturning(isUnsure: boolean): Promise<void> {
-    const { surroundings, closed, farewells } = this.#via;
+    const { surroundings, closed, closingCommands } = this.#via;
     if (await this.#return(Infinity)) return;
     // A closing command has a connection of its own, and must not overtake the request for the ticket.
-    if (closed.aborted) await farewells.send(this.#returning, undefined, isUnsure ? pause(surroundings, this.#times.retryMs) : undefined);
+    if (closed.aborted)
+      await closingCommands.send(this.#returning, undefined, isUnsure ? pause(surroundings, this.#times.retryMs) : undefined);
   }
 
   get #returning(): CommandOf<'ReturnTicket'> {

@@ -5,7 +5,7 @@ import type { SingleCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { freshnessOf, headerKey } from '../arguments.ts';
 import type { ClientCells } from '../link/cells.ts';
-import type { Farewells } from '../link/farewells.ts';
+import type { ClosingCommands } from '../link/closing-commands.ts';
 import type { HttpQuery, Method } from '../link/http-options.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { pause } from '../timers.ts';
@@ -43,14 +43,14 @@ export class Requester {
   readonly timeoutMs: number;
   /** Aborts when the client is closed. */
   readonly closed: AbortSignal;
-  readonly farewells: Farewells;
+  readonly closingCommands: ClosingCommands;
 
-  constructor(cells: ClientCells, surroundings: Surroundings, timeoutMs: number, closed: AbortSignal, farewells: Farewells) {
+  constructor(cells: ClientCells, surroundings: Surroundings, timeoutMs: number, closed: AbortSignal, closingCommands: ClosingCommands) {
     this.cells = cells;
     this.surroundings = surroundings;
     this.timeoutMs = timeoutMs;
     this.closed = closed;
-    this.farewells = farewells;
+    this.closingCommands = closingCommands;
   }
 
   write(command: SingleCommand, options: WriteOptions): Promise<Accepted> {

@@ -1,8 +1,8 @@
-import type { Http } from '../link/http.ts';
+import type { ClusterHttp } from '../link/http.ts';
 import type { MemberSource, SecretRequest } from './sealing.ts';
 
 /** The client's calls about secrets. The first one loads the code that encrypts. `nodes` reach one node each. */
-export const secretCalls = (http: Http, endpoints: readonly string[], nodes: () => readonly Http[]) => ({
+export const secretCalls = (http: ClusterHttp, endpoints: readonly string[], nodes: () => readonly ClusterHttp[]) => ({
   /**
    * Encrypts and stores a value. `genesis`, from a source you trust, proves who the members are. Only
    * nodes on this machine need none.

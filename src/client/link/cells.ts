@@ -11,8 +11,8 @@ import type { Limits } from '../timers.ts';
 import type { ClusterEvent, EventOptions } from '../types.ts';
 import { eventsOf } from './events.ts';
 import type { HttpOptions } from './http-options.ts';
-import { Http } from './http.ts';
-import { merged } from './merge.ts';
+import { ClusterHttp } from './http.ts';
+import { interleaved } from './merge.ts';
 import { Nodes } from './nodes.ts';
 import { ClientStream } from './stream.ts';
 import type { VoterDirectory } from './voter-directory.ts';
@@ -32,7 +32,7 @@ interface CellLimits extends Limits {
 interface CellWay {
   readonly nodes: Nodes;
   readonly stream: ClientStream;
-  readonly http: Http;
+  readonly http: ClusterHttp;
 }
 
 /** The cells of the cluster, which the first greeting tells. `home` is the cell of the node that sent it. */
@@ -52,7 +52,7 @@ export class ClientCells {
   readonly #nodes: Nodes;
   readonly #first: ClientStream;
   /** To the given endpoints, whichever cells they belong to. */
-  readonly http: Http;
+  readonly http: ClusterHttp;
   #layout: Layout = { is: 'unknown' };
   #homeEndpoints: 'voters' | 'given' = 'voters';
   /** The open request for the endpoints of all cells. */
@@ -64,10 +64,10 @@ export class ClientCells {
     const nodes = parts.voters?.nodes ?? new Nodes(parts.endpoints, parts.surroundings);
     this.#parts = parts;
     this.#nodes = nodes;
-    this.http = new Http(parts, nodes);
+    this.http = new ClusterHttp(parts, nodes);
     this.#first = new ClientStream(nodes, parts.surroundings, parts.token, { onHello: (hello) => this.#onHello(hello) });
     this.onCall = this.#first.onCall;
-    if (parts.voters !== undefined) parts.voters.isInHerd = () => this.#first.isInHerd;
+    if (parts.voters !== undefined) parts.voters.isInFleet = () => this.#first.isInFleet;
     if (parts.voters !== undefined) parts.voters.hearsOfMembers = () => this.#layout.is === 'one cell' && this.#first.hearsOfMembers;
     if (parts.voters !== undefined)
       parts.voters.onSwitch = () => {
@@ -167,7 +167,7 @@ export class ClientCells {
   }
 
   /** Any node would forward a request. This saves it the hop for keys, sessions and tasks. */
-  httpFor(path: string): Http {
+  httpFor(path: string): ClusterHttp {
     const home = this.home;
     const [, table, name = ''] = (home && /^\/v1\/(kv|tasks|sessions|locks)\/([^/]+)/.exec(path)) ?? [];
     if (home === undefined || table === undefined) return this.http;
@@ -175,7 +175,7 @@ export class ClientCells {
   }
 
   /** One for each cell, because no node forwards server-sent events. Asks over HTTP, which a watch needs anyway. */
-  async httpOfEach(limits: Limits): Promise<readonly Http[]> {
+  async httpOfEach(limits: Limits): Promise<readonly ClusterHttp[]> {
     const status = this.#layout.is === 'unknown' ? await this.http.request('GET', '/v1/status', limits) : undefined;
     if (isObject(status) && status['cell'] !== undefined) await this.discover(limits);
     return this.home === undefined ? [this.http] : this.#ways.map(({ http }) => http);
@@ -196,7 +196,7 @@ export class ClientCells {
     const sources = this.#ways.map(async function* ({ stream }, cell) {
       for await (const event of eventsOf(stream, { from: indices[cell] ?? 0, kinds, signal: both })) yield { ...event, cell };
     });
-    return yield* merged(sources, () => left.abort());
+    return yield* interleaved(sources, () => left.abort());
   }
 
   /** Without `cell`, in all cells. */
@@ -264,7 +264,7 @@ export class ClientCells {
     stream.onCall.add((...call) => {
       for (const listener of this.onCall) listener(...call);
     });
-    return { nodes, stream, http: new Http({ ...this.#parts, voters: undefined }, nodes) };
+    return { nodes, stream, http: new ClusterHttp({ ...this.#parts, voters: undefined }, nodes) };
   }
 
   /** All nodes of a cell may have been replaced. */

@@ -2,10 +2,10 @@ import { type Failure, failure } from '../../core/errors.ts';
 import type { StreamReply } from '../../wire/stream.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { explainHandshake, tokenRefusalIn } from './handshake.ts';
-import { Herd, herdTimes } from './herd.ts';
+import { FleetDetector, fleetTimes } from './fleet-detector.ts';
 import { NodeSearch } from './node-search.ts';
 import { noNodeLeft, type Nodes } from './nodes.ts';
-import { farMs, scoutMs, Scouts } from './scouts.ts';
+import { farMs, hedgeAfterMs, HedgedDials } from './hedged-dials.ts';
 import { StreamConnection } from './stream-connection.ts';
 import { type Expected, StreamWatch, watchTickMs } from './stream-watch.ts';
 
@@ -45,12 +45,12 @@ type State = { readonly is: 'idle' | 'pausing' | 'closed'; readonly connection?:
  * A lost connection leads to `pausing` and from there to the next node, or to `idle` if the stream expects nothing.
  */
 export class Dialer {
-  readonly herd: Herd;
+  readonly fleet: FleetDetector;
   readonly #nodes: Nodes;
   readonly #surroundings: Surroundings;
   readonly #ports: DialerPorts;
   readonly #search: NodeSearch;
-  readonly #scouts: Scouts;
+  readonly #hedgedDials: HedgedDials;
   readonly #watch = new StreamWatch();
   #state: State = { is: 'idle' };
   /** Cancels the only timer: the end of the pause, or the next tick at a node. */
@@ -64,9 +64,9 @@ export class Dialer {
     this.#nodes = nodes;
     this.#surroundings = surroundings;
     this.#ports = ports;
-    this.herd = new Herd(surroundings);
+    this.fleet = new FleetDetector(surroundings);
     this.#search = new NodeSearch(nodes, surroundings);
-    this.#scouts = new Scouts(surroundings, (endpoint) => this.#open(endpoint));
+    this.#hedgedDials = new HedgedDials(surroundings, (endpoint) => this.#open(endpoint));
     nodes.onSilent.add((endpoint) => {
       if (endpoint === this.#state.connection?.endpoint) this.doubt();
     });
@@ -107,7 +107,7 @@ export class Dialer {
   reconnect(graceMs: number): void {
     const state = this.#state;
     if (state.connection === undefined || state.connection.isReceiving || this.#surroundings.now() < state.sinceMs + graceMs) return;
-    if (this.herd.isMember && this.#surroundings.now() < state.sinceMs + herdTimes.stayMs) return;
+    if (this.fleet.isMember && this.#surroundings.now() < state.sinceMs + fleetTimes.stayMs) return;
     this.#leave(state.connection, 'the node did not answer');
   }
 
@@ -115,7 +115,7 @@ export class Dialer {
    * Tries the next node now, if all have failed and the stream pauses. A fleet would overrun the first that returns.
    */
   endPause(): void {
-    if (this.#state.is === 'pausing' && !this.herd.isMember) this.#dialNext();
+    if (this.#state.is === 'pausing' && !this.fleet.isMember) this.#dialNext();
   }
 
   /** Leaves a node that can't serve. False if no other is worth a try. */
@@ -140,7 +140,7 @@ export class Dialer {
     const { connection } = this.#state;
     this.#watch.onLeader(leader === null ? 'missing' : 'known');
     if (connection === undefined || typeof leader !== 'string' || leader === connection.endpoint) return;
-    if (this.herd.isMember) return;
+    if (this.fleet.isMember) return;
     // Others name a lost leader until they have elected the next.
     if (!this.#nodes.endpoints.includes(leader) || this.#nodes.faultOf(leader) === 'silent' || this.#search.hasLeftLately(leader)) return;
     this.#hangUp('pausing');
@@ -172,9 +172,9 @@ export class Dialer {
   #dialNext(): void {
     const { preferred, endpoints } = this.#nodes;
     if (endpoints.length === 0) return this.#awaitNode();
-    if (!this.herd.isMember) return this.#dial(preferred, scoutMs);
+    if (!this.fleet.isMember) return this.#dial(preferred, hedgeAfterMs);
     const sound = endpoints.filter((endpoint) => this.#nodes.faultOf(endpoint) === undefined);
-    return this.#dial(sound[Math.floor(this.#surroundings.random() * sound.length)] ?? preferred, herdTimes.aloneMs);
+    return this.#dial(sound[Math.floor(this.#surroundings.random() * sound.length)] ?? preferred, fleetTimes.aloneMs);
   }
 
   /** Has the directory of voters look for a node. */
@@ -182,7 +182,7 @@ export class Dialer {
     this.#state = { is: 'pausing' };
     this.#trouble = noNodeLeft;
     this.#nodes.onFault?.('');
-    this.#setTimer(scoutMs, () => this.#redialIfNeeded());
+    this.#setTimer(hedgeAfterMs, () => this.#redialIfNeeded());
   }
 
   /** `aloneMs`: how long this endpoint is the only one that is tried. */
@@ -191,14 +191,14 @@ export class Dialer {
     const failed = others.filter((other) => this.#nodes.faultOf(other) !== undefined);
     const fresh = others.filter((other) => !failed.includes(other));
     this.#becomeConnecting(this.#open(endpoint));
-    this.#scouts.start(fresh, aloneMs, failed);
+    this.#hedgedDials.start(fresh, aloneMs, failed);
   }
 
   /** The messages of a node that was left are ignored, because the stream repeats its requests elsewhere. */
   #open(endpoint: string): StreamConnection {
     const connection: StreamConnection = new StreamConnection(endpoint, this.#ports.token, this.#surroundings, {
       cell: this.#ports.cell,
-      handshakeMs: this.herd.isMember ? herdTimes.stayMs : undefined,
+      handshakeMs: this.fleet.isMember ? fleetTimes.stayMs : undefined,
       onOpen: () => this.#onOpen(connection),
       onReply: (reply) => {
         if (this.#state.connection === connection) this.#onReply(reply);
@@ -221,7 +221,7 @@ export class Dialer {
   #onOpen(connection: StreamConnection): void {
     this.#adopt(connection);
     if (this.#state.connection !== connection) return;
-    this.#scouts.stop(connection);
+    this.#hedgedDials.stop(connection);
     this.#state = { is: 'connected', connection, sinceMs: this.#surroundings.now() };
     this.#ports.onConnected();
   }
@@ -230,14 +230,14 @@ export class Dialer {
    * Takes a hedged dial that has opened first. The dials that it has overtaken count as silent, unless their nodes may
    * just be far away.
    */
-  #adopt(scout: StreamConnection): void {
+  #adopt(hedgedDial: StreamConnection): void {
     const first = this.#state;
-    const earlier = this.#scouts.before(scout);
+    const earlier = this.#hedgedDials.before(hedgedDial);
     if (first.is !== 'connecting' || earlier === undefined) return;
     if (this.#surroundings.now() >= first.sinceMs + farMs)
       for (const { endpoint } of [first.connection, ...earlier]) this.#search.pass(endpoint, 'silent');
-    this.#nodes.prefer(scout.endpoint);
-    this.#becomeConnecting(scout);
+    this.#nodes.prefer(hedgedDial.endpoint);
+    this.#becomeConnecting(hedgedDial);
     first.connection.drop();
   }
 
@@ -251,10 +251,10 @@ export class Dialer {
   }
 
   #tick(restedMs = 0): void {
-    const restMs = this.herd.isMember ? herdTimes.restMs : 0;
+    const restMs = this.fleet.isMember ? fleetTimes.restMs : 0;
     this.#setTimer(watchTickMs + restMs, () => this.#tick(restMs));
     if (this.#state.connection?.isReceiving === true) return;
-    if (this.herd.isMember) this.#watch.onHerdTick(restedMs);
+    if (this.fleet.isMember) this.#watch.onFleetTick(restedMs);
     this.#ports.onTick();
     if (this.#state.is === 'idle') return;
     const verdict = this.#watch.tick(this.#ports.expected(), !this.#search.isUnderWay);
@@ -298,7 +298,7 @@ export class Dialer {
   #hangUp(is: 'idle' | 'pausing' | 'closed'): void {
     this.#state = { is };
     this.#cancelTimer();
-    this.#scouts.stop();
+    this.#hedgedDials.stop();
   }
 
   #setTimer(ms: number, job: () => void): void {

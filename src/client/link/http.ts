@@ -2,7 +2,7 @@ import { anySignal } from '../../core/any-signal.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { afterLostAnswer } from '../../core/retry.ts';
 import { jsonOf } from '../arguments.ts';
-import { Lane } from '../lane.ts';
+import { Semaphore } from '../semaphore.ts';
 import { pause } from '../timers.ts';
 import { nextStep } from './failover.ts';
 import { parseEvents, type ServerEvent } from './http-body.ts';
@@ -61,12 +61,12 @@ interface Call {
  * JSON over HTTP to a cluster. A request tries the nodes in the order of `Nodes`, for as long as `nextStep` says so.
  * Each node gets a share of the time, because a frozen one accepts connections but never answers.
  */
-export class Http {
+export class ClusterHttp {
   readonly #options: HttpOptions;
   readonly #nodes: Nodes;
   readonly #exchange: HttpExchange;
-  readonly #calls: Lane;
-  readonly #waits: Lane;
+  readonly #calls: Semaphore;
+  readonly #waits: Semaphore;
   readonly #watch: NodeWatch;
   /** Endpoints that are being checked, because a caller stopped waiting there. */
   readonly #doubted = new Set<string>();
@@ -76,8 +76,8 @@ export class Http {
     this.#options = options;
     this.#nodes = nodes;
     this.#exchange = new HttpExchange(options);
-    this.#calls = new Lane(options.surroundings, options.maxCalls ?? maxCalls);
-    this.#waits = new Lane(options.surroundings, options.maxWaits ?? maxWaits);
+    this.#calls = new Semaphore(options.surroundings, options.maxCalls ?? maxCalls);
+    this.#waits = new Semaphore(options.surroundings, options.maxWaits ?? maxWaits);
     this.#watch = new NodeWatch(options.surroundings, this.#look);
   }
 
@@ -91,8 +91,8 @@ export class Http {
    * HttpError if the request fails or no node answers.
    */
   async request(method: Method, path: string, init: RequestOptions = {}): Promise<unknown> {
-    const lane = (init.waitMs ?? init.patienceMs ?? 0) > 0 ? this.#waits : this.#calls;
-    if (!(await lane.enter(init.signal))) throw new HttpError(failure('aborted', 'the caller aborted the request'), 0);
+    const semaphore = (init.waitMs ?? init.patienceMs ?? 0) > 0 ? this.#waits : this.#calls;
+    if (!(await semaphore.enter(init.signal))) throw new HttpError(failure('aborted', 'the caller aborted the request'), 0);
     try {
       if (this.#options.voters !== undefined) await this.#learnVoters(init);
       return await this.#tryAgainBehindProxy({
@@ -106,7 +106,7 @@ export class Http {
         loss: undefined,
       });
     } finally {
-      lane.leave();
+      semaphore.leave();
     }
   }
 
@@ -120,7 +120,7 @@ export class Http {
     if (this.#options.voters !== undefined) await this.#learnVoters({});
     for (const endpoint of this.#nodes.inOrder()) {
       try {
-        await this.#knock(endpoint);
+        await this.#probeNode(endpoint);
         return await this.#exchange.open(endpoint, read);
       } catch (error) {
         if (!(error instanceof HttpError) || error.code === 'aborted') throw error;
@@ -269,7 +269,7 @@ export class Http {
   /** The last node gets its whole share of the time, because all links may be slow. */
   async #tryNode({ method, path, init, body, isRepeatable, waitEndsMs, worst }: Call, endpoint: string, isLast: boolean): Promise<unknown> {
     const knockMs = Math.min(init.timeoutMs ?? Infinity, isLast ? this.#options.timeoutMs : this.#lookMs);
-    if (method !== 'GET') await this.#knock(endpoint, knockMs, init.signal);
+    if (method !== 'GET') await this.#probeNode(endpoint, knockMs, init.signal);
     // A node that hung has used up the wait; the next one answers without waiting.
     const waitMs = init.waitMs === undefined ? undefined : Math.max(0, Math.ceil(waitEndsMs - this.#options.surroundings.now()));
     const patienceMs = waitMs ?? init.patienceMs ?? 0;
@@ -303,7 +303,7 @@ export class Http {
   async #doubt(endpoint: string): Promise<void> {
     if (this.#doubted.has(endpoint)) return;
     this.#doubted.add(endpoint);
-    await this.#knock(endpoint, this.#lookMs).catch(() => this.#nodes.report(endpoint, 'silent'));
+    await this.#probeNode(endpoint, this.#lookMs).catch(() => this.#nodes.report(endpoint, 'silent'));
     this.#doubted.delete(endpoint);
   }
 
@@ -311,7 +311,7 @@ export class Http {
    * Rejects if the node doesn't answer at all, so that another one gets the write or the long download. A paused node
    * accepts a request, and may carry it out when it wakes.
    */
-  async #knock(endpoint: string, timeoutMs = this.#options.timeoutMs, signal?: AbortSignal): Promise<void> {
+  async #probeNode(endpoint: string, timeoutMs = this.#options.timeoutMs, signal?: AbortSignal): Promise<void> {
     if (!this.#hasChoice) return;
     await this.#probe(endpoint, '/livez', timeoutMs, signal).catch((error: unknown) => {
       if (!(error instanceof HttpError)) throw error;

@@ -2,7 +2,7 @@
  * The items of several sources as they come, each source's in its order. The first error ends all. `end` must make the
  * sources end, because a generator that waits can't be left.
  */
-export async function* merged<T>(sources: readonly AsyncIterator<T>[], end: () => void): AsyncGenerator<T> {
+export async function* interleaved<T>(sources: readonly AsyncIterator<T>[], end: () => void): AsyncGenerator<T> {
   const arrived: (() => { readonly source: AsyncIterator<T>; readonly result: IteratorResult<T> })[] = [];
   let wake = (): void => {};
   const ask = async (source: AsyncIterator<T>): Promise<void> => {

@@ -1,4 +1,4 @@
-import { Chain } from '../../core/chain.ts';
+import { LinkedList } from '../../core/linked-list.ts';
 import type { Surroundings } from '../surroundings.ts';
 
 /** Nearly all requests are answered within this time. */
@@ -13,7 +13,7 @@ interface Deadline {
 /** One timer for the requests of a connection. Only those that are unanswered when it fires get their own. */
 export class SharedTimer {
   readonly #time: Pick<Surroundings, 'after' | 'now'>;
-  readonly #young = new Chain<Deadline>();
+  readonly #young = new LinkedList<Deadline>();
   #cancel: (() => void) | undefined;
 
   constructor(time: Pick<Surroundings, 'after' | 'now'>) {

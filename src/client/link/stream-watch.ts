@@ -67,7 +67,7 @@ export class StreamWatch {
   }
 
   /** A fleet's node gets the time of a slow link. `restedMs`: by how much the caller has put off this tick. */
-  onHerdTick(restedMs: number): void {
+  onFleetTick(restedMs: number): void {
     // A sign since the last tick may have come at the end of the rest.
     if (this.#heardMs === this.#nowMs) this.#heardMs += restedMs;
     this.#nowMs += restedMs;

@@ -136,8 +136,8 @@ export class ClientStream {
   }
 
   /** True if many other clients share its node. */
-  get isInHerd(): boolean {
-    return this.#dialer.herd.isMember;
+  get isInFleet(): boolean {
+    return this.#dialer.fleet.isMember;
   }
 
   /** True while it has a node, which greets it again after each change of the members. */
@@ -372,7 +372,7 @@ export class ClientStream {
     if (name !== 'hello' || typeof value !== 'object' || value === null || !('leader' in value)) return;
     this.#clusterId = 'clusterId' in value ? String(value.clusterId) : undefined;
     for (const subscription of this.#subscriptions.values()) this.#checkCluster(subscription);
-    this.#dialer.herd.onGreeting('crowded' in value && value.crowded === true);
+    this.#dialer.fleet.onGreeting('crowded' in value && value.crowded === true);
     this.#hooks.onHello?.(value);
     this.#dialer.follow(value.leader);
   }

@@ -59,7 +59,7 @@ export class VoterDirectory {
   /** Called when a list has taken a node out of `nodes`. */
   onDrop = (): void => {};
   /** Whether many other clients share this client's node. */
-  isInHerd = (): boolean => false;
+  isInFleet = (): boolean => false;
   /** Whether a stream will call `onConnected` when the members change. */
   hearsOfMembers = (): boolean => false;
   readonly #options: DirectoryOptions;
@@ -137,7 +137,7 @@ export class VoterDirectory {
 
   /** A client with three endpoints of its own outlasts the loss of a node without the list. */
   get #looksSeldom(): boolean {
-    return this.isInHerd() || (this.given.length >= 3 && !this.hasMemory);
+    return this.isInFleet() || (this.given.length >= 3 && !this.hasMemory);
   }
 
   get #isOver(): boolean {

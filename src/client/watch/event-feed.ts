@@ -1,6 +1,6 @@
 import { proofEvent } from '../../core/proofs.ts';
 import type { ServerEvent } from '../link/http-body.ts';
-import { merged } from '../link/merge.ts';
+import { interleaved } from '../link/merge.ts';
 import { type Feed, Proof } from './staleness.ts';
 
 /** The data of the server-sent events of several cells. `end` must make all streams end. */
@@ -8,5 +8,5 @@ export function eventFeed(streams: ReadonlyMap<number, AsyncIterable<ServerEvent
   const sources = [...streams].map(async function* ([cell, events]) {
     for await (const { event, data } of events) yield event === proofEvent ? new Proof(cell) : data;
   });
-  return { cells: [...streams.keys()], items: merged(sources, end) };
+  return { cells: [...streams.keys()], items: interleaved(sources, end) };
 }

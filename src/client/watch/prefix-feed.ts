@@ -1,4 +1,4 @@
-import { merged } from '../link/merge.ts';
+import { interleaved } from '../link/merge.ts';
 import type { KeyRecord } from '../types.ts';
 import { answerOf, type CellReader, type WatchAnswer } from './cell-reader.ts';
 import { LongPolls } from './polls.ts';
@@ -27,7 +27,7 @@ export type WholePrefix = ReadonlyMap<string, KeyRecord>;
 /** The marks of a prefix: the first of each cell, and then those with changes. */
 export const markFeed = (watched: WatchedPrefix): Feed<Mark> => ({
   cells: watched.readers.map(({ cell }) => cell),
-  items: merged(
+  items: interleaved(
     watched.readers.map((reader, at) => marksOf(reader, watched.prefix, watched.first?.[at])),
     watched.end,
   ),

@@ -3,7 +3,7 @@ import type { Suspension } from '../calls/steps.ts';
 import type { ClaimedTask } from '../types.ts';
 import type { HandlerOutcome } from './outcome.ts';
 import { newUpload } from './send-window.ts';
-import { TaskNews } from './task-news.ts';
+import { AttemptUpdates } from './attempt-updates.ts';
 
 /** Tasks that have come in one answer, with leases of one length. They share a receipt, and at first a lease. */
 export interface HeldRun {
@@ -125,7 +125,7 @@ const graverOf = (first: AttemptReport, second: AttemptReport): AttemptReport =>
 export class Attempt {
   readonly task: ClaimedTask;
   readonly run: HeldRun;
-  readonly news = new TaskNews();
+  readonly news = new AttemptUpdates();
   /** The place of its report in the `SendWindow`. */
   readonly upload = newUpload();
   /** `bookkeeping`: the handler does nothing that could clash with another holder of the task (`asWork`). */

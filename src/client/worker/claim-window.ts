@@ -1,6 +1,6 @@
 import { answerLength } from '../../tasks/handed-texts.ts';
 import type { QuorateClient } from '../client.ts';
-import { Lane } from '../lane.ts';
+import { Semaphore } from '../semaphore.ts';
 import type { ClaimedTask, ClaimOptions } from '../types.ts';
 
 const least = 64 * 1024;
@@ -8,7 +8,7 @@ const least = 64 * 1024;
 const most = 256 * 1024;
 const quickMs = 500;
 
-const lanes = new WeakMap<QuorateClient, Lane[]>();
+const semaphores = new WeakMap<QuorateClient, Semaphore[]>();
 
 /**
  * Fits a worker's claims in one cell to the link. A slow one brings no other answer while tasks arrive. So the text
@@ -33,9 +33,9 @@ export class ClaimWindow {
 
   async claim(agent: string, generation: number, wanted: ClaimOptions, signal: AbortSignal): Promise<readonly ClaimedTask[]> {
     if (!this.isSlow) return await this.#measure(agent, generation, wanted, signal);
-    const lane = this.#sharedLane();
-    if (!(await lane.enter(signal))) signal.throwIfAborted();
-    return await this.#measure(agent, generation, { ...wanted, waitMs: 0 }, signal).finally(() => lane.leave());
+    const semaphore = this.#sharedSemaphore();
+    if (!(await semaphore.enter(signal))) signal.throwIfAborted();
+    return await this.#measure(agent, generation, { ...wanted, waitMs: 0 }, signal).finally(() => semaphore.leave());
   }
 
   async #measure(agent: string, generation: number, wanted: ClaimOptions, signal: AbortSignal): Promise<readonly ClaimedTask[]> {
@@ -50,8 +50,8 @@ export class ClaimWindow {
     return tasks;
   }
 
-  #sharedLane(): Lane {
-    const byCell = lanes.getOrInsert(this.#client, []);
-    return (byCell[this.#cell] ??= new Lane(this.#client.surroundings, 1));
+  #sharedSemaphore(): Semaphore {
+    const byCell = semaphores.getOrInsert(this.#client, []);
+    return (byCell[this.#cell] ??= new Semaphore(this.#client.surroundings, 1));
   }
 }

@@ -191,7 +191,7 @@ export class Registration {
     const { client, agent } = this.#parts;
     if (this.#generation === 0) return;
     const command = { op: 'DeregisterAgent', agent: agentId(agent.id), generation: this.#generation, crashed: true } as const;
-    void client.farewells.send(command, this.#cell, stopped);
+    void client.closingCommands.send(command, this.#cell, stopped);
   }
 
   /** A node limits its new sessions, so thousands of workers that start together have to wait. */

@@ -1,4 +1,4 @@
-import { ByteLane, type LanePlace } from './byte-lane.ts';
+import { ByteSemaphore, type BytePermit } from './byte-semaphore.ts';
 import type { QuorateClient } from '../client.ts';
 import type { Surroundings } from '../surroundings.ts';
 
@@ -17,10 +17,10 @@ export function sendWindowOf(client: QuorateClient): SendWindow {
   return windows.getOrInsertComputed(client, () => new SendWindow(client.surroundings));
 }
 
-/** A report, or the output of a running task, with its places in the window's two lanes. */
+/** A report, or the output of a running task, with its places in the window's two semaphores. */
 export interface Upload {
-  readonly inBacklog: LanePlace;
-  readonly onLink: LanePlace;
+  readonly inBacklog: BytePermit;
+  readonly onLink: BytePermit;
 }
 
 export const newUpload = (): Upload => ({ inBacklog: { bytes: undefined }, onLink: { bytes: undefined } });
@@ -34,9 +34,9 @@ export class SendWindow {
    * All unconfirmed reports, and those that are expected of the handlers that have just begun. It holds one window
    * that leaves, and one that handlers fill meanwhile. The next report is extra, so that this holds for large ones too.
    */
-  readonly backlog = new ByteLane((nextBytes) => nextBytes + 2 * Math.max(least, this.#bytesPerWindow));
+  readonly backlog = new ByteSemaphore((nextBytes) => nextBytes + 2 * Math.max(least, this.#bytesPerWindow));
   /** A few quick answers prove little, so this limit grows only by what was confirmed. */
-  readonly #sent = new ByteLane(() => Math.max(least, Math.min(most, this.#bytesPerWindow, this.#confirmedBytes)));
+  readonly #sent = new ByteSemaphore(() => Math.max(least, Math.min(most, this.#bytesPerWindow, this.#confirmedBytes)));
   readonly #clock: Pick<Surroundings, 'now'>;
   /** Sums that fade within `windowMs`. Only time with something on its way counts: an idle link is not a slow one. */
   #confirmedBytes = 0;

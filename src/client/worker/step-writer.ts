@@ -85,7 +85,7 @@ export class StepWriter {
   async write(what: string, write: Exclude<StepWrite, NewStep>): Promise<void> {
     await this.#turn();
     try {
-      this.#obey((await this.#insist(what, () => this.#send(write))).next);
+      this.#obey((await this.#retryWhileRunning(what, () => this.#send(write))).next);
       if (write.op === 'OpenWaits') for (const { name, kind } of write.waits) this.#logbook.noteOpen(name, stepKindOf(kind));
     } finally {
       this.#advance();
@@ -146,7 +146,7 @@ export class StepWriter {
       if (step.op === 'SaveStep' && step.error !== undefined) this.#logbook.noteFailedStep();
       onEnd({ unsaved, index: copies === 1 ? index : undefined });
     };
-    this.#insist(`step ${step.name}`, send).then(onSaved, (error: unknown) => {
+    this.#retryWhileRunning(`step ${step.name}`, send).then(onSaved, (error: unknown) => {
       reject(error);
       onEnd();
     });
@@ -161,7 +161,7 @@ export class StepWriter {
       throw new QuorateError(failure('unavailable', 'the node has yet to apply the saved steps'));
     };
     try {
-      this.#add(await this.#insist(`step ${saved[0]?.unsaved.step.name}`, read));
+      this.#add(await this.#retryWhileRunning(`step ${saved[0]?.unsaved.step.name}`, read));
       this.#endGroup(saved);
     } catch (error) {
       for (const { unsaved } of saved) unsaved.reject(error);
@@ -196,7 +196,7 @@ export class StepWriter {
   };
 
   /** Repeats the call for as long as the attempt lasts, because the step's effect has happened. */
-  async #insist<Value>(what: string, call: () => Promise<Value>): Promise<Value> {
+  async #retryWhileRunning<Value>(what: string, call: () => Promise<Value>): Promise<Value> {
     const { attempt, client, tell } = this.#parts;
     const roomUntilMs = client.surroundings.now() + roomPatienceMs;
     for (let failures = 1; ; failures++) {

@@ -6,9 +6,9 @@ import { countDamagedStores, freeBytes, keepReserve } from '../../storage/node-s
 import type { ClusterState } from '../../state/state.ts';
 import { bytesOfState } from '../../state/state-bytes.ts';
 import { oldHeapLimit } from './heap-limit.ts';
-import { type HeapStatus, Shortage, type ShortageParts } from './shortage.ts';
+import { type HeapStatus, ResourceMonitor, type ResourceMonitorParts } from './resource-monitor.ts';
 
-interface DiskSpaceParts extends ShortageParts {
+interface DiskSpaceParts extends ResourceMonitorParts {
   readonly dataDir: string;
   readonly logger: Logger;
 }
@@ -62,7 +62,7 @@ export function stateMemory(state: ClusterState): { readonly bytes: number; read
 }
 
 /** Measures the free disk space and memory of a node. */
-export class DiskSpace extends Shortage {
+export class DiskSpace extends ResourceMonitor {
   readonly #parts: DiskSpaceParts;
   #timer: NodeJS.Timeout | undefined;
   #wasShort = false;

@@ -14,7 +14,7 @@ import { decodeEntry } from '../../wire/commands.ts';
 import { importHistory } from './founding-history.ts';
 import { type SavedState, writeFounding } from './founding-writes.ts';
 import { foundingConfiguration, type Genesis, guardOf } from '../members/genesis.ts';
-import type { Guard } from '../../replica/guarded/guard.ts';
+import type { CertificateGuard } from '../../replica/guarded/certificate-guard.ts';
 import { looseSnapshot } from './loose-snapshot.ts';
 import { loadState } from './snapshot-reading.ts';
 
@@ -134,7 +134,7 @@ async function readThroughDatabase({ dataDir, genesis, nodeId, logger }: StorePl
 }
 
 /** Applies an entry like a running node: with a valid certificate it carries out a decision, otherwise it skips it. */
-function applyEntry(state: ClusterState, entry: Entry, guard: Guard, kept?: HistoryRecord[]): void {
+function applyEntry(state: ClusterState, entry: Entry, guard: CertificateGuard, kept?: HistoryRecord[]): void {
   if (entry.kind === 'command') {
     const batch = decodeEntry(entry.data);
     batch?.commands.forEach((command, i) => {

@@ -1,6 +1,6 @@
 import type { Logger } from '../../core/logger.ts';
 import { runRoutine } from '../../storage/routine.ts';
-import { countBoot, forsakeCopy, type SmallFiles } from '../../storage/start-files.ts';
+import { countBoot, markAsOlderCopy, type SmallFiles } from '../../storage/start-files.ts';
 import { damaged } from '../../storage/storage-error.ts';
 
 interface StartCountOptions {
@@ -28,7 +28,7 @@ export class StartCount {
   /** Called before the first link, which waits for `done`. */
   count(done: (error: Error | undefined) => void): void {
     const { files, boot, onFatal } = this.#options;
-    // Then `forsakeCopy` counts it.
+    // Then `markAsOlderCopy` counts it.
     if (this.isOlderCopy) return done(undefined);
     this.#isCounting = true;
     return runRoutine(countBoot(files, boot), (outcome) => {
@@ -51,7 +51,7 @@ export class StartCount {
     const last = Math.max(seen, boot);
     logger.error({ last }, 'the data directory is an older copy, see docs/recovery.md; this node starts again, and the others repair it');
     const forsake = (): void =>
-      runRoutine(forsakeCopy(files, last, voters > 2), (outcome) =>
+      runRoutine(markAsOlderCopy(files, last, voters > 2), (outcome) =>
         onFatal('value' in outcome ? damaged(files.pathOf(''), 'it is an older copy') : errorOf(outcome.error)),
       );
     if (this.#isCounting) this.#afterCount = forsake;

@@ -4,7 +4,7 @@ import type { Logger } from '../../core/logger.ts';
 import type { Random } from '../../core/random.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Divergence } from '../../replica/audit/divergence.ts';
-import type { Links } from '../../replica/links.ts';
+import type { HeardPeers } from '../../replica/heard-peers.ts';
 import type { SnapshotKeeper } from '../../replica/snapshots/snapshots.ts';
 import { StorageError } from '../../storage/storage-error.ts';
 import type { Checkable } from '../../storage/store.ts';
@@ -15,7 +15,7 @@ interface StoreCheckParts {
     readonly id: NodeId;
     readonly raft: Pick<Raft, 'configuration' | 'commitIndex'>;
     readonly divergence: Pick<Divergence, 'hasTold'>;
-    readonly links: Pick<Links, 'isReachable'>;
+    readonly links: Pick<HeardPeers, 'isReachable'>;
     readonly snapshots: Pick<SnapshotKeeper, 'replaceDamaged'>;
   };
   readonly everyMs: number;

@@ -9,7 +9,7 @@ import { Gossip, type MayWrite, type Moment } from '../../gossip/gossip.ts';
 import type { GossipMessage } from '../../gossip/messages.ts';
 import type { GossipVerdict } from '../../gossip/ready.ts';
 import type { GossipCounters } from '../../gossip/refusals.ts';
-import type { Merged } from '../../gossip/reunion.ts';
+import type { ResyncReport } from '../../gossip/resync-tracker.ts';
 import type { HasRoom } from '../../gossip/store.ts';
 import type { StreamDigest } from '../../gossip/streams.ts';
 import type { Budgets } from '../../intake/budgets.ts';
@@ -125,7 +125,7 @@ export class GossipDriver implements SplitGossip {
     return this.#gossip.digest;
   }
 
-  get merged(): Merged {
+  get merged(): ResyncReport {
     return this.#gossip.merged;
   }
 

@@ -12,7 +12,7 @@ import { promiseOf, type Routine } from '../../storage/routine.ts';
 import type { Block, RecordStretch } from '../../wire/history-block.ts';
 import { type HistoryFileEnd, writeHistoryFile } from '../disk/history-file.ts';
 import type { NodeHistory, TokenBounds } from '../service.ts';
-import { ReadTurns } from './read-turns.ts';
+import { ReadLimiter } from './read-limiter.ts';
 
 interface HistoryServiceParts {
   readonly history: TaskHistory;
@@ -27,7 +27,7 @@ type FileOf = Parameters<NodeHistory['file']>[0];
 export class HistoryService implements NodeHistory {
   readonly #parts: HistoryServiceParts;
   readonly #history: TaskHistory;
-  readonly #turns = new ReadTurns();
+  readonly #turns = new ReadLimiter();
 
   constructor(parts: HistoryServiceParts) {
     this.#parts = parts;

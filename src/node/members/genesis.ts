@@ -9,7 +9,7 @@ import { nodeHashes, verifySignature } from '../../crypto/node.ts';
 import type { Layout } from '../../placement/layout.ts';
 import { configurationOf } from '../../raft/configuration.ts';
 import type { Configuration } from '../../raft/messages.ts';
-import { Guard } from '../../replica/guarded/guard.ts';
+import { CertificateGuard } from '../../replica/guarded/certificate-guard.ts';
 import type { MemberInfo } from '../../state/members.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Promotion, RecoveryKeys } from '../../verify/promotion.ts';
@@ -99,8 +99,8 @@ const foundingOf = (genesis: Genesis): EpochConfiguration => genesisConfiguratio
 export const guardsMembership = (genesis: Genesis): boolean => genesis.votes?.guardMembership ?? isGuardedByDefault(foundingOf(genesis));
 
 /** The guard with which a node of the cluster verifies certificates. */
-export const guardOf = (genesis: Genesis): Guard =>
-  new Guard({
+export const guardOf = (genesis: Genesis): CertificateGuard =>
+  new CertificateGuard({
     founding: foundingOf(genesis),
     rules: { hashes: nodeHashes, verify: verifySignature, keyOf: publicKeyOf, guardMembership: guardsMembership(genesis) },
   });

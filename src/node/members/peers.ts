@@ -47,7 +47,7 @@ export class Peers {
   readonly #changeListeners: (() => void)[] = [];
   #cancelReview = (): void => {};
   /** Cancels the timer of each removed member that still has its link. */
-  readonly #farewells = new Map<NodeId, () => void>();
+  readonly #unlinkTimers = new Map<NodeId, () => void>();
 
   constructor(ports: PeersPorts) {
     const { genesis, roster = foundersOf(genesis) } = ports;
@@ -84,7 +84,7 @@ export class Peers {
 
   stop(): void {
     this.#cancelReview();
-    for (const cancel of this.#farewells.values()) cancel();
+    for (const cancel of this.#unlinkTimers.values()) cancel();
   }
 
   /** The newest known members. */
@@ -202,11 +202,11 @@ export class Peers {
     const leaving = this.#linked.filter(({ nodeId }) => peers.every((peer) => peer.nodeId !== nodeId));
     this.#link([...peers, ...leaving]);
     for (const { nodeId } of peers) {
-      this.#farewells.get(nodeId)?.();
-      this.#farewells.delete(nodeId);
+      this.#unlinkTimers.get(nodeId)?.();
+      this.#unlinkTimers.delete(nodeId);
     }
     // Later changes must not restart a timer, because any voter can make them all the time.
-    for (const { nodeId } of leaving) if (!this.#farewells.has(nodeId)) this.#unlinkSoon(nodeId);
+    for (const { nodeId } of leaving) if (!this.#unlinkTimers.has(nodeId)) this.#unlinkSoon(nodeId);
     this.#cancelReview();
     // Rosters lose their effect as the log passes them, which needs no change of the members.
     this.#cancelReview = this.#ports.timers.after(this.#ports.farewellMs, () => this.#link(this.dialable()));
@@ -226,10 +226,10 @@ export class Peers {
 
   #unlinkSoon(node: NodeId): void {
     const cancel = this.#ports.timers.after(this.#ports.farewellMs, () => {
-      this.#farewells.delete(node);
+      this.#unlinkTimers.delete(node);
       this.#link(this.#linked.filter(({ nodeId }) => nodeId !== node));
     });
-    this.#farewells.set(node, cancel);
+    this.#unlinkTimers.set(node, cancel);
   }
 
   #all(): ReadonlyMap<NodeId, MemberInfo> {

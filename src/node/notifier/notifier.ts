@@ -9,7 +9,7 @@ import type { NotifierSetup } from '../../state/notifier.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import type { NodeService } from '../service.ts';
 import { type Posting, postInTime, type Response } from '../telemetry/channel.ts';
-import { askedMs } from '../telemetry/courier.ts';
+import { askedMs } from '../telemetry/batch-exporter.ts';
 import { HttpChannel } from '../telemetry/http-channel.ts';
 import type { WebhookSender } from '../telemetry/notifications.ts';
 import { stalledTasksOf } from '../work/stalled-tasks.ts';

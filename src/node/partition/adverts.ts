@@ -178,7 +178,7 @@ export class Adverts {
   }
 
   /** Fresh adverts of nodes that the peer doesn't hear, so that it can't have them directly. */
-  hearsay(peer: NodeId, { graph }: View, nowMs: number): readonly Advert[] {
+  advertsToRelay(peer: NodeId, { graph }: View, nowMs: number): readonly Advert[] {
     if (graph.isComplete || this.matrix.advert(peer) === undefined) return [];
     return this.#places.members
       .filter((node) => node !== peer && node !== this.#self && !this.matrix.names(peer, node) && this.matrix.isFresh(node, nowMs))

@@ -3,7 +3,7 @@ import type { LogIndex, NodeId, TaskId, Term } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { Random } from '../../core/random.ts';
 import type { Dot } from '../../gossip/dot.ts';
-import type { Merged } from '../../gossip/reunion.ts';
+import type { ResyncReport } from '../../gossip/resync-tracker.ts';
 import type { StreamDigest } from '../../gossip/streams.ts';
 import type { View } from '../../partition/classify.ts';
 import type { HealPart, HealReport } from '../../partition/heal/heal-report.ts';
@@ -106,7 +106,7 @@ export interface SplitGossip {
   /** How much of each node's writes this node has. */
   readonly digest: StreamDigest;
   /** Changes that lost peers have brought since `beginSplit`. */
-  readonly merged: Merged;
+  readonly merged: ResyncReport;
   beginSplit(): void;
   lostPeer(peer: NodeId): void;
   /** A lost peer is back, with this digest. */
@@ -117,7 +117,7 @@ export interface SplitGossip {
 
 const textOf = ({ node, counter }: Dot): string => `${node}:${counter}`;
 
-export const gossipPart = ({ values, removed, conflicts }: Merged): HealPart['gossip'] => ({
+export const gossipPart = ({ values, removed, conflicts }: ResyncReport): HealPart['gossip'] => ({
   merged: values,
   conflicts: conflicts.map(({ key, winner, losers }) => ({ key, winnerDot: textOf(winner), losers: losers.map(textOf) })),
   tombstoned: removed,

@@ -10,10 +10,10 @@ import { classify, type View } from '../../partition/classify.ts';
 import { emptyPart, type HealPart, type HealReport, loggedReport } from '../../partition/heal/heal-report.ts';
 import { Heal, type HealFacts } from '../../partition/heal/heal.ts';
 import type { Summary } from '../../partition/heal/summary.ts';
-import { Hearing } from '../../partition/hearing.ts';
+import { DeafPeers } from '../../partition/deaf-peers.ts';
 import { Leaderships, type Past } from '../../partition/leaderships.ts';
 import { isStableSplit, PartitionWatch, type Standing } from '../../partition/partition-state.ts';
-import { campaignDelay, LeaderPlace, mayLead } from '../../partition/placement.ts';
+import { campaignDelay, LeaderMover, mayLead } from '../../partition/placement.ts';
 import { relayFor } from '../../partition/relay.ts';
 import { directPace, gossipPace, hastyForMs, type Advert, type AdvertPace } from '../../partition/advert.ts';
 import { SplitHistory } from '../../partition/split-history.ts';
@@ -46,7 +46,7 @@ export class Partition {
   readonly #ports: PartitionPorts;
   #detector: Detector;
   readonly #adverts: Adverts;
-  readonly #hearing: Hearing;
+  readonly #deafPeers: DeafPeers;
   readonly #watch = new PartitionWatch();
   readonly #heal: Heal;
   readonly #leaderships: Leaderships;
@@ -64,7 +64,7 @@ export class Partition {
   #unsettledMs = -Infinity;
   #healthyMs = -Infinity;
   /** When a frame last said something that the frames of a whole cluster don't. */
-  #stirredMs = -Infinity;
+  #disturbedMs = -Infinity;
   #view: View | undefined;
   /** When each peer was last heard directly, or its first advert came. Before that, silence is no loss. */
   readonly #met = new Map<NodeId, number>();
@@ -74,7 +74,7 @@ export class Partition {
   readonly #newcomers = new Map<NodeId, number>();
   #notes: SplitNotes | undefined;
   readonly #relays: Relays;
-  readonly #place = new LeaderPlace();
+  readonly #place = new LeaderMover();
   framesRelayed = 0;
   /** The log's state as last noted in the open split's record. */
   #told: Pick<PartitionView, 'leader' | 'term' | 'commitIndex'> | undefined;
@@ -89,7 +89,7 @@ export class Partition {
     this.#detector = this.#detectorFor([], undefined, this.#startedMs);
     const { self, boot, lastBoot, clusterTag } = options;
     this.#adverts = new Adverts({ self, clusterTag, boot, lastBoot, unixMs: ports.clock.unixMs(), keys: ports.keys });
-    this.#hearing = new Hearing(self, this.#adverts.matrix);
+    this.#deafPeers = new DeafPeers(self, this.#adverts.matrix);
     this.#relays = new Relays({ self, clusterTag, boot, keys: ports.keys, adverts: this.#adverts });
     this.#heal = new Heal({ self, boot, random: ports.random });
   }
@@ -125,13 +125,13 @@ export class Partition {
       this.framesRefused++;
       return;
     }
-    if (frame.kind !== 'adverts') this.#stirredMs = nowMs;
+    if (frame.kind !== 'adverts') this.#disturbedMs = nowMs;
     if (frame.kind === 'relay') this.#onRelay(from, frame.relayed, nowMs);
     else if (frame.kind === 'adverts') for (const advert of frame.adverts) this.#onAdvert(advert, from, nowMs);
     else if (frame.kind === 'own') {
       if (this.#adverts.isForgotten(frame)) this.#ports.onOlderCopy?.(frame.advert.boot, frame.members.length);
     } else if (frame.kind === 'probe') {
-      if (frame.message.type === 'Ack') this.#hearing.onAck(from, nowMs);
+      if (frame.message.type === 'Ack') this.#deafPeers.onAck(from, nowMs);
       this.#detector.step(from, { ...frame.message, updates: this.#adverts.credible(frame.message.updates) }, nowMs);
     } else this.#heal.step(from, frame.message, this.#facts(), nowMs);
     this.#work(nowMs);
@@ -220,7 +220,7 @@ export class Partition {
   /** True if all members have heard each other for a while. */
   get isSettled(): boolean {
     const isWhole = this.#isIntroduced && !this.#isLarge && this.#heal.isIdle && this.#watch.standing.state === 'healthy';
-    return isWhole && this.#ports.clock.monotonicMs() - Math.max(this.#unsettledMs, this.#stirredMs) >= hastyForMs;
+    return isWhole && this.#ports.clock.monotonicMs() - Math.max(this.#unsettledMs, this.#disturbedMs) >= hastyForMs;
   }
 
   /** True if no link can count as lost within the next heartbeat, so that the node may doze for that long. */
@@ -306,7 +306,7 @@ export class Partition {
     if (taken === 'forged') this.framesRefused++;
     if (taken === 'forgotten') this.#ports.onOlderCopy?.(advert.boot, this.#adverts.places.members.length);
     if (taken !== 'news') return;
-    if (advert.heard.length < this.#adverts.places.members.length) this.#stirredMs = nowMs;
+    if (advert.heard.length < this.#adverts.places.members.length) this.#disturbedMs = nowMs;
     this.history.noteEdges(advert, before?.heard ?? advert.heard, this.#ports.clock.unixMs());
     if (isRestart) this.#detector.onRestart(advert.node, nowMs);
     // In a large cluster, a node may take longer to notice a loss than its advert takes to become stale.
@@ -351,7 +351,7 @@ export class Partition {
     const pace: AdvertPace = this.#isDirect(nowMs) ? directPace : gossipPace;
     this.#advertDueMs = nowMs + (nowMs - this.#unsettledMs < hastyForMs ? pace.hastyMs : pace.periodMs);
     const { state } = this.standing;
-    if (!view.raftOk) for (const voter of this.#hearing.doubters(facts.voters, nowMs)) this.#send(voter, probe);
+    if (!view.raftOk) for (const voter of this.#deafPeers.doubters(facts.voters, nowMs)) this.#send(voter, probe);
     const hasQuorum = facts.isQuorum((voter) => voter === self || !this.#isCut(voter, nowMs));
     // A node that doesn't hear a majority itself may still reach one through a relay.
     this.#ports.onUnheard((state === 'minority' || state === 'no_quorum') && !hasQuorum && !view.raftOk);
@@ -385,14 +385,14 @@ export class Partition {
     const told = this.#encode({ kind: 'adverts', adverts: [advert] });
     for (const peer of this.#adverts.places.members) {
       if (peer === advert.node) continue;
-      const hearsay = this.#adverts.hearsay(peer, view, nowMs);
+      const hearsay = this.#adverts.advertsToRelay(peer, view, nowMs);
       this.#ports.send(peer, hearsay.length === 0 ? told : this.#encode({ kind: 'adverts', adverts: [advert, ...hearsay] }));
     }
   }
 
   /** True if this node doesn't hear the peer, or the peer doesn't hear this node. */
   #isCut(peer: NodeId, nowMs: number): boolean {
-    return !this.#detector.isAudible(peer, nowMs) || this.#hearing.isMissedBy(peer, nowMs);
+    return !this.#detector.isAudible(peer, nowMs) || this.#deafPeers.isMissedBy(peer, nowMs);
   }
 
   #keepPlace(view: View, log: PartitionView, hasQuorum: boolean, nowMs: number): void {

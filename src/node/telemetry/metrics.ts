@@ -5,7 +5,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Done, RaftStore, SaveBatch } from '../../storage/store.ts';
 import { taskStates } from '../../tasks/task.ts';
 import type { TransportStats } from '../../transport/reports.ts';
-import type { VoteCounters, Voting } from '../../voting/votes.ts';
+import type { VoteCounters, Voting } from '../../voting/voting.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeGossip } from '../gossip/node-gossip.ts';
 import type { NodePartition } from '../partition/node-partition.ts';

@@ -11,7 +11,7 @@ import { isWaiting, type Task } from '../../tasks/task.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
 import { hasFailed, waitingAtBatch, waitingAtPayer, waitingAtQueue, waitingAtTask, type WaitingItem } from '../work/waiting.ts';
 import type { Posting } from './channel.ts';
-import type { Receiver } from './courier.ts';
+import type { Receiver } from './batch-exporter.ts';
 import { HttpChannel } from './http-channel.ts';
 import type { TaskChange } from './task-spans.ts';
 

@@ -5,10 +5,10 @@ import type { NodeEvent } from '../../replica/event-log.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { HandedTask } from '../../replica/work/claims.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
-import type { Voting } from '../../voting/votes.ts';
+import type { Voting } from '../../voting/voting.ts';
 import type { QueueStats } from '../work/queue-stats.ts';
 import { family } from './work-metrics.ts';
-import { Courier, type CourierCounts, type CourierPorts } from './courier.ts';
+import { BatchExporter, type BatchExporterCounts, type BatchExporterPorts } from './batch-exporter.ts';
 import { type Notice, Notifications, type NotifySettings, webhookOf } from './notifications.ts';
 import { collectorOf, type OtlpSettings } from './otlp.ts';
 import type { SpanSource } from './spans.ts';
@@ -47,8 +47,8 @@ export class Telemetry {
   readonly #parts: TelemetryParts;
   readonly #sampling: Sampling | undefined;
   readonly #metrics: TaskMetrics;
-  readonly #spans: Courier<SpanSource> | undefined;
-  readonly #notices: Courier<Notice> | undefined;
+  readonly #spans: BatchExporter<SpanSource> | undefined;
+  readonly #notices: BatchExporter<Notice> | undefined;
   readonly #notifications: Notifications | undefined;
 
   constructor({ traces, notify }: TelemetrySettings, parts: TelemetryParts) {
@@ -59,7 +59,7 @@ export class Telemetry {
     this.#tell(this.#metrics);
     const keepMs = sendingMs + 2 * parts.electionTimeoutMs;
     const leader = () => (replica.raft.role === 'leader' ? 'self' : replica.raft.leader === undefined ? 'none' : 'other');
-    const ports: CourierPorts = { leader, keepMs, clock, logger };
+    const ports: BatchExporterPorts = { leader, keepMs, clock, logger };
     // A node that starts applies its log again.
     const ownIndex = replica.raft.status().lastIndex;
     const oldTs = clock.unixMs() - keepMs;
@@ -71,11 +71,11 @@ export class Telemetry {
     if (traces !== undefined) {
       // Nothing names the node, so that the spans of a second leader equal those of the first.
       const resource = { 'service.name': 'quorate', 'service.version': version, 'quorate.cluster.id': clusterId, ...traces.resource };
-      const spans = (this.#spans = new Courier(collectorOf({ ...traces, resource }), ports));
+      const spans = (this.#spans = new BatchExporter(collectorOf({ ...traces, resource }), ports));
       this.#tell(new Traces(traces, { ...sources, send: (source, count) => spans.add(source, count) }));
     }
     if (notify !== undefined) {
-      const notices = (this.#notices = new Courier(webhookOf(notify, { cluster: clusterId, node: replica.id, sign, clock }), ports));
+      const notices = (this.#notices = new BatchExporter(webhookOf(notify, { cluster: clusterId, node: replica.id, sign, clock }), ports));
       this.#notifications = new Notifications({ ...sources, clock, send: (notice) => notices.add(notice, 1) });
       this.#tell(this.#notifications);
     }
@@ -126,6 +126,6 @@ export class Telemetry {
   }
 }
 
-const countsText = (name: string, what: string, { sent, dropped }: CourierCounts = { sent: 0, dropped: 0 }): string =>
+const countsText = (name: string, what: string, { sent, dropped }: BatchExporterCounts = { sent: 0, dropped: 0 }): string =>
   family(`${name}_sent_total`, 'counter', `${what} that their receiver has accepted from this node`, [[{}, sent]]) +
   family(`${name}_dropped_total`, 'counter', `${what} dropped because their receiver was down, slow or unwilling`, [[{}, dropped]]);

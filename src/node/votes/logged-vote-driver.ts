@@ -8,8 +8,8 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Command } from '../../state/commands.ts';
 import type { LoggedProposal, LoggedVote } from '../../state/logged-votes.ts';
 import { isAwaited, isProposed } from '../../state/vote-rules.ts';
-import { type CommittedVote, loggedBytes, maxVotesInAgreement } from '../../voting/from-log.ts';
-import type { Voting } from '../../voting/votes.ts';
+import { type CommittedVote, loggedBytes, maxVotesInAgreement } from '../../voting/logged-proposals.ts';
+import type { Voting } from '../../voting/voting.ts';
 
 /** A pass over the votes takes about a microsecond for each, and looks at the waits of their tasks. */
 const pauseMsPerVote = 0.1;
@@ -61,11 +61,11 @@ export class LoggedVoteDriver {
     // A node's votes may be in the next epoch before its state is.
     if (voting.configuration.epoch !== replica.state.epochs.current) return;
     if (replica.isServing) this.#propose(voting);
-    voting.fromLog((fromLog) => {
-      fromLog.follow(this.#undecided(votes.open.values(), voting));
+    voting.loggedProposals((loggedProposals) => {
+      loggedProposals.follow(this.#undecided(votes.open.values(), voting));
       if (nowMs < this.#soughtMs + retryMs) return;
       this.#soughtMs = nowMs;
-      fromLog.seekEnded((id) => votes.withId(id) !== undefined);
+      loggedProposals.seekEnded((id) => votes.withId(id) !== undefined);
     });
   }
 
@@ -74,9 +74,9 @@ export class LoggedVoteDriver {
     const { votes } = this.#parts.replica.state;
     const open = votes.open.get(key);
     const ended = votes.ended.get(key);
-    voting.fromLog((fromLog) => {
-      if (open !== undefined) fromLog.follow(this.#undecided([open], voting));
-      if (ended !== undefined) fromLog.takeCertificate(ended.id, loggedBytes(ended.certificate));
+    voting.loggedProposals((loggedProposals) => {
+      if (open !== undefined) loggedProposals.follow(this.#undecided([open], voting));
+      if (ended !== undefined) loggedProposals.takeCertificate(ended.id, loggedBytes(ended.certificate));
     });
     return (open?.proposal ?? ended)?.id;
   }

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../core/ids.ts';
-import type { Guard } from '../../replica/guarded/guard.ts';
+import type { CertificateGuard } from '../../replica/guarded/certificate-guard.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { floorVersion } from '../../state/versions.ts';
 import type { VoteRecord } from '../../storage/store.ts';
@@ -9,7 +9,7 @@ import type { Genesis } from '../members/genesis.ts';
 
 interface ReplicaVotesParts extends Omit<VotePorts, 'isReachable' | 'onNews'> {
   readonly replica: Replica;
-  readonly guard: Guard;
+  readonly guard: CertificateGuard;
   readonly autoApprove: readonly string[];
   /** The members of the genesis, also those that don't vote. */
   readonly founders: readonly NodeId[];
@@ -20,14 +20,18 @@ interface ReplicaVotesParts extends Omit<VotePorts, 'isReachable' | 'onNews'> {
  * for them. So the log's word is not enough: the genesis, a certificate or this node's operator must name the spare.
  */
 export const isKnownSpare = (
-  { guard, autoApprove, founders }: Pick<ReplicaVotesParts, 'autoApprove' | 'founders'> & { readonly guard: Pick<Guard, 'hasVoted'> },
+  {
+    guard,
+    autoApprove,
+    founders,
+  }: Pick<ReplicaVotesParts, 'autoApprove' | 'founders'> & { readonly guard: Pick<CertificateGuard, 'hasVoted'> },
   node: NodeId,
 ): boolean => founders.includes(node) || guard.hasVoted(node) || autoApprove.includes(`spare:${node}`) || autoApprove.includes('spare:*');
 
 /** True if this node approves exchanges by itself, but none for this spare. */
 export function needsPeople(
   { autoApprove, genesis }: { readonly autoApprove: readonly string[]; readonly genesis: Genesis },
-  guard: Guard | undefined,
+  guard: CertificateGuard | undefined,
   spare: NodeId,
 ): boolean {
   if (guard?.isGuarded !== true || !autoApprove.includes('autopilot')) return false;

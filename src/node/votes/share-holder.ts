@@ -9,7 +9,7 @@ import { commitOf } from '../../crypto/sealed-records.ts';
 import { bytesOfText, type EpochVoters, handShare, openShare, textOfBytes } from '../../crypto/sealed-value.ts';
 import { createSealKey, type SealKey } from '../../crypto/sealing.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { Guard } from '../../replica/guarded/guard.ts';
+import type { CertificateGuard } from '../../replica/guarded/certificate-guard.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Requests } from '../../replica/requests/requests.ts';
 import type { Command } from '../../state/commands.ts';
@@ -55,7 +55,7 @@ interface ShareHolderParts {
   readonly sign: Sign;
   readonly replica: Pick<Replica, 'id' | 'state' | 'events'> & {
     readonly raft: Pick<Raft, 'configuration'>;
-    readonly guard: Pick<Guard, 'voters' | 'isHeld'> | undefined;
+    readonly guard: Pick<CertificateGuard, 'voters' | 'isHeld'> | undefined;
     readonly requests: Pick<Requests, 'submit'>;
   };
   readonly timers: Pick<Timers, 'after'>;

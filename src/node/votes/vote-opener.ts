@@ -9,7 +9,7 @@ import { answerToRepeat, type ClientQuestion } from '../../state/commands/open-v
 import type { LoggedTerms, LoggedVote } from '../../state/logged-votes.ts';
 import { isAwaited } from '../../state/vote-rules.ts';
 import type { OpenedVote, VoteRequest } from '../../voting/vote-views.ts';
-import type { Voting } from '../../voting/votes.ts';
+import type { Voting } from '../../voting/voting.ts';
 import type { NodeService, RequestBounds } from '../service.ts';
 import { settle } from '../waits.ts';
 import { forLog, type LoggedVoteDriver } from './logged-vote-driver.ts';

@@ -1,5 +1,5 @@
 import type { Clock, Timers } from '../../core/clock.ts';
-import type { Voting } from '../../voting/votes.ts';
+import type { Voting } from '../../voting/voting.ts';
 import type { Interruption } from '../service.ts';
 import { waitUntil } from '../waits.ts';
 

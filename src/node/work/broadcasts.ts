@@ -5,7 +5,7 @@ import { type Answer, failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
 import { checkJsonDepth } from '../../core/json-text.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
-import { Room } from '../../intake/room.ts';
+import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { type Broadcast, decodeBroadcast, type Delivery, encodeBroadcast, groupAt } from '../../wire/broadcast.ts';
 import { priceOfUrgent } from '../../wire/frame-price.ts';
@@ -90,7 +90,7 @@ export class Broadcasts {
   readonly #mailboxes = new Map<AgentId, Mailbox>();
   /** Called at once when a message is waiting for an agent. */
   readonly #listeners = new Map<AgentId, Set<CallListener>>();
-  readonly #room = new Room<string | undefined>(Infinity, maxTotalLength);
+  readonly #room = new SharedCapacity<string | undefined>(Infinity, maxTotalLength);
   /** The last message that was taken. All agents of a swarm take it, mostly one after the other. */
   #parsed: { readonly text: string; readonly value: unknown } = { text: 'null', value: null };
   /** Cost of the messages that streams took in this round; undefined between rounds. */
@@ -98,7 +98,7 @@ export class Broadcasts {
   /** Agents whose messages were kept back, in the order in which they are called again. */
   readonly #keptBack = new Set<AgentId>();
   readonly #open = new Map<number, Open>();
-  readonly #openRoom = new Room<string | undefined>(maxOpen, Infinity);
+  readonly #openRoom = new SharedCapacity<string | undefined>(maxOpen, Infinity);
   /** The results of broadcasts at this node, by their keys. */
   readonly #first = new BoundedMap<string, Delivery>(maxKeys);
   /** Apart from the budgets for frames: the clients of an honest node must not cost it its link. */

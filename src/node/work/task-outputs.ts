@@ -2,7 +2,7 @@ import type { Clock, Timers } from '../../core/clock.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { Budgets } from '../../intake/budgets.ts';
-import { Room } from '../../intake/room.ts';
+import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import { maxOutputBytes } from '../../state/bounds.ts';
 import { decodeOutput, encodeOutput, type OutputPiece } from '../../wire/output.ts';
 import type { OutputKeeper } from './output-keeper.ts';
@@ -50,12 +50,12 @@ export class TaskOutputs {
   readonly #ports: OutputPorts;
   readonly #answers: Budgets<NodeId>;
   readonly #open = new Map<number, Open>();
-  readonly #room = new Room<string | undefined>(maxOpen, Infinity);
+  readonly #room = new SharedCapacity<string | undefined>(maxOpen, Infinity);
   /**
    * The answers of the last second, and the largest possible ones to open reads, by token. Other nodes ignore questions
    * beyond their limit, whichever token has used it up. So a read waits in `#unasked` until its token has room here.
    */
-  readonly #spent = new Room<string | undefined>(Infinity, bytesPerSecond);
+  readonly #spent = new SharedCapacity<string | undefined>(Infinity, bytesPerSecond);
   readonly #unasked = new Set<Read>();
   #last: number;
 

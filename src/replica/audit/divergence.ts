@@ -7,8 +7,8 @@ import { type AuditedState, maxHeads, type SignedHead } from '../../wire/frames.
 import type { Context } from '../context.ts';
 import { StateAudit } from './state-audit.ts';
 import { type ChainHead, genesisChain, LogChain } from './log-chain.ts';
-import { type HeadEquivocation, HeadWitness, isSigned, signHead } from './log-head.ts';
-import { type Odd, PeerLogs } from './peer-logs.ts';
+import { type HeadEquivocation, SignedHeads, isSigned, signHead } from './log-head.ts';
+import { type Outlier, PeerLogs } from './peer-logs.ts';
 import { KeptEntries, type Trail } from './trail.ts';
 
 /** A node's report on its own log and its peers' logs. Chains are hexadecimal. */
@@ -17,7 +17,7 @@ export interface LogChainStatus {
   readonly chain: string;
   /** Null while no peer's log is known to differ. */
   readonly divergence: {
-    readonly odd: Odd;
+    readonly odd: Outlier;
     readonly detail: string;
     /** True if this node rejects guarded commands. */
     readonly isDiverged: boolean;
@@ -68,11 +68,11 @@ export class Divergence {
   compared = 0;
   readonly #context: Context;
   readonly #peers: PeerLogs;
-  readonly #witness = new HeadWitness();
+  readonly #signedHeads = new SignedHeads();
   #kept: KeptEntries;
   /** Auditors get no command up to this index. */
   #withheldIndex: LogIndex = 0;
-  #odd: Odd = 'peers';
+  #odd: Outlier = 'peers';
   #own: SignedHead | undefined;
   #sentMs = -Infinity;
   /** One head per peer that is ahead, until this node has caught up with it. */
@@ -160,7 +160,7 @@ export class Divergence {
     // One head of another log makes a file invalid. So it is shown only if a majority contradicts this node.
     const isShown = (head: SignedHead): boolean =>
       this.#odd === 'self' || entries.some((entry) => entry.index === head.index && equalBytes(entry.chain, head.chain));
-    return { after, entries, heads: [...own, ...this.#witness.newest(after.index, end).filter(isShown)] };
+    return { after, entries, heads: [...own, ...this.#signedHeads.newest(after.index, end).filter(isShown)] };
   }
 
   status(): LogChainStatus {
@@ -176,7 +176,7 @@ export class Divergence {
       index,
       chain: chain.toHex(),
       divergence: differing.length === 0 ? null : { odd: this.#odd, detail: this.detail, isDiverged: this.isDiverged, agreeing, differing },
-      equivocations: this.#witness.equivocations.map(equivocationView),
+      equivocations: this.#signedHeads.equivocations.map(equivocationView),
     };
   }
 
@@ -244,13 +244,13 @@ export class Divergence {
     const { keys, clusterId, raft, budgets } = this.#context;
     if (!members(raft.configuration).includes(head.node)) return 'not_a_member';
     if (head.index > this.log.head.index + maxAhead) return 'too_far_ahead';
-    if (this.#witness.knows(head)) return undefined;
+    if (this.#signedHeads.knows(head)) return undefined;
     if (budgets.isOverdrawn) return 'too_many';
     if (!isSigned(keys, clusterId, head)) {
       budgets.blame();
       return 'bad_signature';
     }
-    const found = this.#witness.take(head);
+    const found = this.#signedHeads.take(head);
     if (found !== undefined) this.#context.logger.error(equivocationView(found), 'RAFT_DIVERGENCE: a node has signed two different logs');
     return undefined;
   }
@@ -285,7 +285,7 @@ export class Divergence {
   }
 }
 
-const verdicts: Readonly<Record<Odd, string>> = {
+const verdicts: Readonly<Record<Outlier, string>> = {
   self: 'a majority disagrees with this node',
   peers: 'a majority agrees with this node',
   unclear: 'no majority is known to agree with this node',

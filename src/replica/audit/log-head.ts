@@ -82,7 +82,7 @@ interface Heads {
  * Remembers the heads that other nodes have signed, and detects a node that signs two different logs. The caller has
  * verified the signatures.
  */
-export class HeadWitness {
+export class SignedHeads {
   readonly #heads = new BoundedMap<NodeId, Heads>(maxNodes);
   readonly #found = new Map<NodeId, HeadEquivocation>();
 

@@ -15,7 +15,7 @@ export interface Difference {
  * Whose log differs from the cluster's. `peers`: a majority agrees with this node. `self`: a majority disagrees with
  * this node. `unclear`: no majority is known to do either.
  */
-export type Odd = 'self' | 'peers' | 'unclear';
+export type Outlier = 'self' | 'peers' | 'unclear';
 
 interface PeerLog {
   /** The newest index at which the peer's log was equal to this node's; 0 while it differs. */
@@ -86,7 +86,7 @@ export class PeerLogs {
   }
 
   /** Finds out whose log differs from the cluster's. */
-  judge(configuration: Configuration): Odd {
+  judge(configuration: Configuration): Outlier {
     const reached = jointReached(configuration, (id) =>
       id === this.#self ? Number.MAX_SAFE_INTEGER : (this.#peers.get(id)?.agreedTo ?? 0),
     );

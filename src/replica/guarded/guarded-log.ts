@@ -13,7 +13,7 @@ import type { HistoryRecord } from '../../tasks/history-records.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { failure } from '../../core/errors.ts';
 import type { ReplicaPorts } from '../replica-options.ts';
-import type { Guard } from './guard.ts';
+import type { CertificateGuard } from './certificate-guard.ts';
 
 export interface GuardedLogParts {
   readonly raft: Pick<Raft, 'applyConfigChange' | 'configuration'>;
@@ -21,7 +21,7 @@ export interface GuardedLogParts {
    * Undefined in a cluster without certificates. Then guarded entries have no effect, and membership changes need no
    * check.
    */
-  readonly guard?: Guard | undefined;
+  readonly guard?: CertificateGuard | undefined;
   readonly logger: Logger;
   readonly placing?: ReplicaPorts['placing'];
   /** Called when a configuration takes effect. */

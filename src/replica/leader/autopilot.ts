@@ -10,14 +10,14 @@ import type { AutopilotReport } from '../../wire/autopilot.ts';
 import type { Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
-import type { Pipeline } from '../requests/pipeline.ts';
+import type { CommandPipeline } from '../requests/command-pipeline.ts';
 import { exchangeOf } from './changes.ts';
 import { MemberHealth } from './member-health.ts';
 import type { Membership } from './membership.ts';
 
 interface AutopilotParts {
   readonly divergence: Divergence;
-  readonly pipeline: Pick<Pipeline, 'proposeNow' | 'now'>;
+  readonly pipeline: Pick<CommandPipeline, 'proposeNow' | 'now'>;
   readonly membership: Pick<Membership, 'isBusy' | 'isCaughtUp' | 'make'>;
 }
 
@@ -90,7 +90,7 @@ export class Autopilot {
   }
 
   /** Called once per heartbeat interval on every node. */
-  patrol(nowMs: number): void {
+  maintain(nowMs: number): void {
     const { leader, applier, heartbeatMs } = this.#context;
     // A process that was paused has observed nothing meanwhile.
     const passedMs = Math.max(1, Math.round(Math.min(nowMs - this.#lookedMs, 2 * heartbeatMs)));

@@ -10,12 +10,12 @@ import type { MemberInfo, MemberTable } from '../../state/members.ts';
 import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
-import type { Pipeline } from '../requests/pipeline.ts';
+import type { CommandPipeline } from '../requests/command-pipeline.ts';
 import { refusalOfSender } from '../senders.ts';
 import type { Respond } from '../work/ports.ts';
 import { ApprovedExchange } from './approved-exchange.ts';
 import { afterLeaving, flawOfExchange, isInForce, promotionOf } from './changes.ts';
-import type { Asked, PendingChange, PendingTransfer, Probe } from './waiting-changes.ts';
+import type { ChangeRequest, PendingChange, PendingTransfer, Probe } from './waiting-changes.ts';
 
 const voiding = 'void the approval: approve the `membership` vote that keeps the members (`quorate vote list`), or open it';
 
@@ -40,12 +40,12 @@ const maxStaleMs = 1000;
 export class Membership {
   readonly #context: Context;
   readonly #divergence: Divergence;
-  readonly #pipeline: Pipeline;
+  readonly #pipeline: CommandPipeline;
   readonly #exchange: ApprovedExchange;
   #change: PendingChange | undefined;
   #beganMs = 0;
   /** Requests for the next maintenance run: they wait for the voters' answers, or for the end of a transfer. */
-  #postponed: Asked[] = [];
+  #postponed: ChangeRequest[] = [];
   #transfer: PendingTransfer | undefined;
   /** When a transfer last timed out. */
   #notTakenMs = -Infinity;
@@ -64,7 +64,7 @@ export class Membership {
   /** Nodes that have left or never came, until the log forgets their addresses. Their leader may be lost before. */
   readonly #departed = new Set<NodeId>();
 
-  constructor(context: Context, divergence: Divergence, pipeline: Pipeline) {
+  constructor(context: Context, divergence: Divergence, pipeline: CommandPipeline) {
     this.#context = context;
     this.#divergence = divergence;
     this.#pipeline = pipeline;
@@ -88,7 +88,7 @@ export class Membership {
   }
 
   /** Makes a change that this leader wants itself. No later leader goes on with it. */
-  make(change: ConfigurationChange, nowMs: number, listener: Pick<Asked, 'respond' | 'onProposing'>): void {
+  make(change: ConfigurationChange, nowMs: number, listener: Pick<ChangeRequest, 'respond' | 'onProposing'>): void {
     this.#answerChange({ change, ...listener }, nowMs);
   }
 
@@ -191,7 +191,7 @@ export class Membership {
    * Fails a transfer that has timed out, and promotes learners that have caught up. Called once per heartbeat interval
    * on a serving leader.
    */
-  patrol(table: MemberTable, nowMs: number): void {
+  maintain(table: MemberTable, nowMs: number): void {
     // Approved changes go first. Otherwise a liar could begin a change of learners at every maintenance run.
     if (this.#change === undefined) this.#makeOwnChanges(table, nowMs);
     const postponed = this.#postponed.splice(0);
@@ -266,7 +266,7 @@ export class Membership {
     if (context !== undefined) raft.proposeConfigChange({ ...promotionOf(raft.id), context });
   }
 
-  #answerChange(asked: Asked, nowMs: number): void {
+  #answerChange(asked: ChangeRequest, nowMs: number): void {
     const { change, respond } = asked;
     const { raft } = this.#context;
     const { configuration } = raft;
@@ -292,9 +292,9 @@ export class Membership {
     const wrong = flawOfExchange(configuration, change) ?? this.#refusal(change, nowMs, asked.probe?.index ?? Infinity);
     // The exchange of a leader comes to its successor, which doesn't know yet how far the spare is.
     const mayPass = wrong?.code === 'would_lose_quorum' || (wrong?.code === 'not_caught_up' && change.changes.length > 1);
-    if (mayPass && asked.probe?.patrols !== 0) {
-      const { index, patrols } = asked.probe ?? this.#probe();
-      return this.#postpone({ ...asked, probe: { index, patrols: patrols - 1 } });
+    if (mayPass && asked.probe?.maintenanceRuns !== 0) {
+      const { index, maintenanceRuns } = asked.probe ?? this.#probe();
+      return this.#postpone({ ...asked, probe: { index, maintenanceRuns: maintenanceRuns - 1 } });
     }
     const postpone = (): void => this.#postpone({ ...asked, probe: undefined });
     const forbidden = wrong ?? this.#forbids(change);
@@ -322,10 +322,10 @@ export class Membership {
     const { raft, budgets, electionTimeoutMs, heartbeatMs } = this.#context;
     budgets.charge(prices.idleCommand);
     const index = this.#pipeline.proposeNow({ op: 'Tick' }) ?? raft.status().lastIndex;
-    return { index, patrols: Math.ceil(electionTimeoutMs / heartbeatMs) };
+    return { index, maintenanceRuns: Math.ceil(electionTimeoutMs / heartbeatMs) };
   }
 
-  #postpone(asked: Asked): void {
+  #postpone(asked: ChangeRequest): void {
     if (this.#postponed.length < maxWaiting) this.#postponed.push(asked);
     else asked.respond(refused('change_pending', 'too many membership changes are waiting; try again later'));
   }

@@ -3,7 +3,7 @@ import type { Hashes } from '../../byzantine/crypto.ts';
 import { retryPauseMs } from '../../core/backoff.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { Logger } from '../../core/logger.ts';
-import type { Voting } from '../../voting/votes.ts';
+import type { Voting } from '../../voting/voting.ts';
 import { changeContext } from '../../wire/guarded.ts';
 
 export interface PromotionPorts {

@@ -4,7 +4,7 @@ import { machineOf } from '../../placement/machines.ts';
 import { isJoint, members } from '../../raft/configuration.ts';
 import { isPlain } from '../../state/secrets.ts';
 import type { Context } from '../context.ts';
-import type { Pipeline } from '../requests/pipeline.ts';
+import type { CommandPipeline } from '../requests/command-pipeline.ts';
 import type { Membership } from './membership.ts';
 
 /**
@@ -13,13 +13,13 @@ import type { Membership } from './membership.ts';
  */
 export class RoleKeeper {
   readonly #context: Context;
-  readonly #pipeline: Pick<Pipeline, 'proposeNow'>;
+  readonly #pipeline: Pick<CommandPipeline, 'proposeNow'>;
   readonly #membership: Pick<Membership, 'isBusy' | 'isCaughtUp' | 'make'>;
   /** The change that is due, as text, and an entry that was written after it became due. */
   #probe: { readonly change: string; readonly index: LogIndex } | undefined;
   #notBeforeMs = 0;
 
-  constructor(context: Context, pipeline: Pipeline, membership: Membership) {
+  constructor(context: Context, pipeline: CommandPipeline, membership: Membership) {
     this.#context = context;
     this.#pipeline = pipeline;
     this.#membership = membership;
@@ -31,7 +31,7 @@ export class RoleKeeper {
   }
 
   /** Called once per heartbeat interval on a serving leader. */
-  patrol(nowMs: number): void {
+  maintain(nowMs: number): void {
     const { guard, electionTimeoutMs } = this.#context;
     const due = this.#due(nowMs);
     if (due === undefined) return this.end();

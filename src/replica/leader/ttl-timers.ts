@@ -38,7 +38,7 @@ interface Timer<Name> {
 }
 
 /** Limit of items that one maintenance run starts timers for, or ends, so that it takes a few milliseconds. */
-const maxPerPatrol = 4096;
+const maxPerMaintenance = 4096;
 /** Limit of renewals that wait for an expiry; nodes repeat the rest. */
 const maxWaiting = 16_384;
 /** The clock of a client may be slower than the leader's. NTP changes each by 0.05 % at most. */
@@ -124,11 +124,11 @@ export class TtlTimers<Name extends string | number, Renewal> {
   }
 
   /** Proposes the expiry of items whose time is over. Called once per heartbeat interval. */
-  patrol(nowMs: number, propose: (command: Command) => LogIndex | undefined): void {
+  maintain(nowMs: number, propose: (command: Command) => LogIndex | undefined): void {
     this.#startUnseen(nowMs);
     const listenedMs = this.#context.liveness.listenedMs(nowMs);
     // Expiries must not fill the log faster than it is committed.
-    while (this.#ending.size < maxPerPatrol) {
+    while (this.#ending.size < maxPerMaintenance) {
       const due: Timer<Name>[] = [];
       for (const timer of this.#byEnd) if (timer.endMs > listenedMs || due.push(timer) === maxExpiredKeys) break;
       if (due.length === 0 || propose(this.#items.expiryOf(due)) === undefined) return;
@@ -152,7 +152,7 @@ export class TtlTimers<Name extends string | number, Renewal> {
   readonly #nowTs = (): number => this.#context.time.estimate(this.#state.ts, this.#context.raft.configuration.voters);
 
   #startUnseen(nowMs: number): void {
-    for (let seen = 0; seen < maxPerPatrol && this.#unseen !== undefined; seen++) {
+    for (let seen = 0; seen < maxPerMaintenance && this.#unseen !== undefined; seen++) {
       const next = this.#unseen.next();
       if (next.done === true) this.#unseen = undefined;
       else if (!this.#timers.has(next.value) && !this.#ending.has(next.value)) this.#start(next.value, nowMs);

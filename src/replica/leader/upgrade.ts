@@ -8,7 +8,7 @@ import { floorVersion, newestVersion } from '../../state/versions.ts';
 import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
-import type { Pipeline } from '../requests/pipeline.ts';
+import type { CommandPipeline } from '../requests/command-pipeline.ts';
 import { UpgradeWait } from './upgrade-wait.ts';
 
 /** A version change that is under way. */
@@ -63,7 +63,7 @@ const maxRises = 10;
 export class Upgrade {
   readonly #context: Context;
   readonly #divergence: Divergence;
-  readonly #pipeline: Pick<Pipeline, 'proposeNow'>;
+  readonly #pipeline: Pick<CommandPipeline, 'proposeNow'>;
   readonly #words = new Map<NodeId, Word>();
   /** When members last named another release. */
   readonly #steps = new Map<NodeId, readonly number[]>();
@@ -80,7 +80,7 @@ export class Upgrade {
   #raisedTs = -Infinity;
   #waiting: { readonly from: NodeId; readonly respond: (reply: Reply) => void }[] = [];
 
-  constructor(context: Context, divergence: Divergence, pipeline: Pick<Pipeline, 'proposeNow'>) {
+  constructor(context: Context, divergence: Divergence, pipeline: Pick<CommandPipeline, 'proposeNow'>) {
     this.#context = context;
     this.#divergence = divergence;
     this.#pipeline = pipeline;
@@ -131,7 +131,7 @@ export class Upgrade {
   }
 
   /** Called once per heartbeat interval. */
-  patrol(nowMs: number): void {
+  maintain(nowMs: number): void {
     this.#raiseToFloor();
     const next = this.#agreed([], nowMs);
     if (this.#divergence.refusal() !== undefined) this.#wait.restart();
@@ -161,7 +161,7 @@ export class Upgrade {
     for (const [asker, rise] of this.#rises) {
       const next = this.#agreed(rise.without, nowMs);
       const flaw = next <= this.#version ? 'a member was lost, or went back to the previous release' : this.#audit(rise, nowMs);
-      if (flaw === 'wait') this.#comfort(asker, rise, nowMs);
+      if (flaw === 'wait') this.#answerBeforeTimeout(asker, rise, nowMs);
       else if (flaw !== undefined) {
         this.#rises.delete(asker);
         this.#refuse(asker, `${flaw}; the cluster stays at state version ${this.#version}`);
@@ -173,7 +173,7 @@ export class Upgrade {
   }
 
   /** Answers clients before their requests time out, because hashing a large state takes longer. */
-  #comfort(asker: NodeId, { sinceMs }: Rise, nowMs: number): void {
+  #answerBeforeTimeout(asker: NodeId, { sinceMs }: Rise, nowMs: number): void {
     if (nowMs - sinceMs < answerMs) return;
     this.#refuse(asker, 'the nodes are still comparing their states; the cluster finishes the upgrade by itself once they are equal');
   }

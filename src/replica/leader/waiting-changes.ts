@@ -9,10 +9,10 @@ import type { Respond } from '../work/ports.ts';
 export interface Probe {
   readonly index: LogIndex;
   /** How many more maintenance runs the voters have for it. */
-  readonly patrols: number;
+  readonly maintenanceRuns: number;
 }
 
-export interface Asked {
+export interface ChangeRequest {
   /** Undefined if the leader wants the change itself. */
   readonly asker?: NodeId;
   readonly change: ConfigurationChange;

@@ -7,22 +7,22 @@ import { floorRefusal, newestVersion } from '../../state/versions.ts';
 import { fieldCountOf } from '../../wire/commands.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
-import type { Pulse } from '../work/pulse.ts';
+import type { HeartbeatRelay } from '../work/heartbeat-relay.ts';
 import { refusalBelowFloor, refusalOfWriter } from '../senders.ts';
 import type { ClaimRequest, Claims, HandedTask } from '../work/claims.ts';
 import type { Deliveries } from '../work/deliveries.ts';
 import { nodeNoncePrefix } from './node-sessions.ts';
-import type { Pipeline } from './pipeline.ts';
-import type { Questions } from './questions.ts';
+import type { CommandPipeline } from './command-pipeline.ts';
+import type { LeaderQuestions } from './leader-questions.ts';
 import type { Freshness, ReadConsistency, ReadPoint, Reads } from './reads.ts';
 
 /** The queues in which requests wait. */
 export interface RequestQueues {
-  readonly pipeline: Pipeline;
-  readonly questions: Questions;
+  readonly pipeline: CommandPipeline;
+  readonly questions: LeaderQuestions;
   readonly reads: Reads;
   readonly claims: Claims;
-  readonly pulse: Pulse;
+  readonly heartbeatRelay: HeartbeatRelay;
   readonly deliveries: Deliveries;
 }
 
@@ -137,7 +137,7 @@ export class Requests {
   ask<Q extends Question>(question: Q, timeoutMs: number | undefined, done: Done<ReplyTo<Q>>, by?: string): void {
     const refused = this.#refusal() ?? refusalBelowFloor(question, this.#context.applier.state.version);
     if (refused === undefined) {
-      const known = question.kind === 'beat' ? this.#queues.pulse.answer(question) : undefined;
+      const known = question.kind === 'beat' ? this.#queues.heartbeatRelay.answer(question) : undefined;
       if (known !== undefined) return done(answerTo(question, known));
       return this.#queues.questions.ask(question, (reply) => done(answerTo(question, reply)), timeoutMs, by);
     }
@@ -195,7 +195,7 @@ export class Requests {
     return this.#queues.pipeline.size;
   }
 
-  get writeDurations(): Pipeline['durations'] {
+  get writeDurations(): CommandPipeline['durations'] {
     return this.#queues.pipeline.durations;
   }
 
@@ -239,11 +239,11 @@ export class Requests {
    * Fails requests that have timed out, and repeats those that the leader may not have received. Called once per
    * heartbeat interval.
    */
-  patrol(nowMs: number): void {
+  maintain(nowMs: number): void {
     const { leader, time, applier } = this.#context;
     time.note(applier.state.ts);
-    this.#queues.pipeline.patrol(nowMs, !leader.isServing);
-    this.#queues.questions.patrol(nowMs);
+    this.#queues.pipeline.maintain(nowMs, !leader.isServing);
+    this.#queues.questions.maintain(nowMs);
     if (leader.id === undefined) return;
     const { claims, reads } = this.#queues;
     if (claims.isBehind) reads.add(this.#deadline(undefined), (answer) => this.#onCompared(answer));
@@ -261,7 +261,7 @@ export class Requests {
   }
 
   /**
-   * The leader sends each commit at once only to followers that pass on requests (`Links.hasClients`). Watchers and
+   * The leader sends each commit at once only to followers that pass on requests (`HeardPeers.hasClients`). Watchers and
    * open claims cause none, so an empty batch stands for them.
    */
   #tellWaiting(leader: NodeId, nowMs: number): void {
@@ -283,7 +283,7 @@ export class Requests {
   }
 
   /** Stands in for `maintain`, which can't run during a write. If the disk hangs, all pending requests fail. */
-  patrolDuringWrite(): void {
+  maintainDuringWrite(): void {
     if (!this.#context.turns.isSaving && !this.#wasHung) return;
     const { isHung } = this;
     const { logger } = this.#context;
@@ -303,7 +303,7 @@ export class Requests {
     const { pipeline, questions, reads, claims } = this.#queues;
     pipeline.expire(nowMs);
     reads.expire(nowMs);
-    questions.patrol(nowMs);
+    questions.maintain(nowMs);
     claims.onTick();
   }
 

@@ -30,7 +30,7 @@ export class LogScrub {
   }
 
   /** Called once per heartbeat interval. */
-  patrol(nowMs: number): void {
+  maintain(nowMs: number): void {
     if (this.#phase.is === 'idle' && this.isDue)
       this.#phase = { is: 'waiting', index: this.#context.applier.index, untilMs: nowMs + delayMs(this.#snapshots.stateBytes) };
     else if (this.#phase.is === 'waiting' && nowMs >= this.#phase.untilMs) this.#cut(this.#phase.index);

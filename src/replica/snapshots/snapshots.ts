@@ -1,6 +1,6 @@
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { failure } from '../../core/errors.ts';
-import { Pauses } from '../../core/pauses.ts';
+import { NodeBackoff } from '../../core/node-backoff.ts';
 import { prices } from '../../intake/budgets.ts';
 import type { Entry, SnapshotMeta } from '../../raft/messages.ts';
 import type { EntryRead, SnapshotSend } from '../../raft/ready.ts';
@@ -106,7 +106,7 @@ export class SnapshotKeeper {
   /** Nodes for which a chunk is being read. */
   readonly #givingTo = new Set<NodeId>();
   /** A member causes new snapshots ever more rarely. An honest one needs one for each repair. */
-  readonly #asked = new Pauses(1000, 600_000);
+  readonly #asked = new NodeBackoff(1000, 600_000);
   /** Identifies the installation in progress. */
   #installing: object | undefined;
   /** Requests for a fresh snapshot, oldest first. */

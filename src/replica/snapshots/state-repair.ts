@@ -7,7 +7,7 @@ import { decodeSnapshot } from '../../wire/snapshot.ts';
 import type { Applier } from '../applier.ts';
 import type { Context } from '../context.ts';
 import { restoringForeign } from '../liars/contradictions.ts';
-import type { Questions } from '../requests/questions.ts';
+import type { LeaderQuestions } from '../requests/leader-questions.ts';
 import type { Requests } from '../requests/requests.ts';
 import type { SnapshotKeeper } from './snapshots.ts';
 import type { Divergence } from '../audit/divergence.ts';
@@ -15,7 +15,7 @@ import type { Divergence } from '../audit/divergence.ts';
 export interface StateRepairParts {
   readonly divergence: Divergence;
   readonly applier: Applier;
-  readonly questions: Questions;
+  readonly questions: LeaderQuestions;
   readonly requests: Requests;
   readonly snapshots: SnapshotKeeper;
   readonly leader: { leave(nowMs: number): void };
@@ -92,7 +92,7 @@ export class StateRepair {
   }
 
   /** Called once per heartbeat interval. */
-  patrol(): void {
+  maintain(): void {
     const { raft, clock } = this.#context;
     const { divergence, applier, snapshots, leader } = this.#parts;
     // A leader's snapshot is about to replace the state.

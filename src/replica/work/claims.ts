@@ -12,7 +12,7 @@ import { maxConcurrency, maxTags } from '../../state/bounds.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Context } from '../context.ts';
 import type { Deliveries } from './deliveries.ts';
-import type { LeaderLine } from './ports.ts';
+import type { LeaderPort } from './ports.ts';
 
 export interface ClaimRequest {
   readonly agent: AgentId;
@@ -102,7 +102,7 @@ const maxToldAgain = 1024;
  */
 export class Claims {
   readonly #context: Context;
-  readonly #questions: LeaderLine;
+  readonly #questions: LeaderPort;
   readonly #deliveries: Deliveries;
   readonly #claims = new Map<AgentId, readonly Claim[]>();
   /**
@@ -118,7 +118,7 @@ export class Claims {
   /** Time of the newest entry, and when it was applied here. */
   #newest = { ts: 0, atMs: 0 };
 
-  constructor(context: Context, questions: LeaderLine, deliveries: Deliveries) {
+  constructor(context: Context, questions: LeaderPort, deliveries: Deliveries) {
     this.#context = context;
     this.#questions = questions;
     this.#deliveries = deliveries;

@@ -5,20 +5,20 @@ import type { ClusterState } from '../../state/state.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
-import type { Links } from '../links.ts';
+import type { HeardPeers } from '../heard-peers.ts';
 import { Heirs } from './heirs.ts';
 import { heartbeatSign, type Liveness } from './liveness.ts';
 import { Matcher } from './matcher.ts';
 import { ordersFor, refusalOfAgent } from './orders.ts';
 import { PauseWatch } from './pause-watch.ts';
 import type { Propose, Proposed, Respond } from './ports.ts';
-import { beatReply } from './pulse.ts';
+import { beatReply } from './heartbeat-relay.ts';
 import { SilentAgents } from './silent-agents.ts';
 import { type LeaseParts, TaskLeases } from './task-leases.ts';
 
 export interface DispatchParts extends LeaseParts {
   readonly liveness: Liveness;
-  readonly links: LeaseParts['links'] & Pick<Links, 'isReachable'>;
+  readonly links: LeaseParts['links'] & Pick<HeardPeers, 'isReachable'>;
   readonly memory: SchedulerMemory;
   readonly countPauses?: boolean | undefined;
 }
@@ -120,10 +120,10 @@ export class Dispatch {
    * Proposes to mark silent agents down, to expire leases and to advance the log's time when a task is due. Called once
    * per heartbeat interval.
    */
-  patrol(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
+  maintain(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
     this.#pauses?.look(state, ts, propose);
-    if (!this.#silent.patrol(state, ts, nowMs, propose)) return;
-    this.#leases.patrol(state, ts, nowMs, propose);
+    if (!this.#silent.maintain(state, ts, nowMs, propose)) return;
+    this.#leases.maintain(state, ts, nowMs, propose);
     for (const move of this.#heirs.movesDue(state, ts, this.#silent.accused)) this.#pipeline.add(move);
     const dueTs = state.nextDueTs();
     if (dueTs !== undefined && dueTs <= ts) this.#tickAt ??= propose({ op: 'Tick' });

@@ -5,7 +5,7 @@ import type { Agent } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import type { Report } from '../../wire/questions.ts';
-import type { Links } from '../links.ts';
+import type { HeardPeers } from '../heard-peers.ts';
 
 export type EffectiveStatus = 'available' | 'busy' | 'draining' | 'suspect' | 'down';
 
@@ -93,14 +93,14 @@ export function heartbeatSign(by: NodeId, atMs: number, report?: Report): SignOf
 export class Liveness {
   readonly #self: NodeId;
   readonly #health: LocalHealth;
-  readonly #wasWaking: Links['wasWaking'];
+  readonly #wasWaking: HeardPeers['wasWaking'];
   readonly #seen = new Map<AgentId, Seen>();
   readonly #waits = new Map<AgentId, Wait>();
   readonly #accusations = new Map<AgentId, Accusation>();
   /** An agent without any sign is silent since the node's start, or since the snapshot that may have brought it. */
   #unheardSinceMs = 0;
 
-  constructor(self: NodeId, nowMs: number, wasWaking: Links['wasWaking'] = () => false) {
+  constructor(self: NodeId, nowMs: number, wasWaking: HeardPeers['wasWaking'] = () => false) {
     this.#self = self;
     this.#wasWaking = wasWaking;
     // Counts up to half an interval of each pause as listened time. Otherwise a node that often stalls on a slow disk

@@ -16,9 +16,9 @@ import { wantedOf } from '../../tasks/soft-leases.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { fenceOf, maxAssignmentsPerCommand, type Task } from '../../tasks/task.ts';
 import type { QuestionOf } from '../../wire/questions.ts';
-import type { Links } from '../links.ts';
+import type { HeardPeers } from '../heard-peers.ts';
 import { DeliveryWindow, maxOwingAgents } from './delivery-window.ts';
-import { Demands, type OpenSlots } from './demands.ts';
+import { ReportedClaims, type OpenSlots } from './reported-claims.ts';
 import type { Liveness } from './liveness.ts';
 import type { Propose, Proposed, Respond } from './ports.ts';
 
@@ -51,7 +51,7 @@ const maxLookups = 2 ** 18;
  */
 export class Matcher {
   readonly #memory: SchedulerMemory;
-  readonly #demands: Demands;
+  readonly #reportedClaims: ReportedClaims;
   readonly #liveness: Pick<Liveness, 'evidence'>;
   /** Proposed assignments that are not applied yet. */
   readonly #inFlight = new Map<TaskId, AgentId>();
@@ -63,14 +63,19 @@ export class Matcher {
   #asked: AskedClaim[] = [];
   #search: Search = 'due';
 
-  constructor(links: Pick<Links, 'isReachable'>, memory: SchedulerMemory, liveness: Pick<Liveness, 'evidence'>) {
+  constructor(links: Pick<HeardPeers, 'isReachable'>, memory: SchedulerMemory, liveness: Pick<Liveness, 'evidence'>) {
     this.#liveness = liveness;
     this.#memory = memory;
-    this.#demands = new Demands(links);
+    this.#reportedClaims = new ReportedClaims(links);
   }
 
   get sizes(): Sizes {
-    return { ...this.#demands.sizes, assignments: this.#inFlight.size, askedClaims: this.#asked.length, owedReceipts: this.#window.size };
+    return {
+      ...this.#reportedClaims.sizes,
+      assignments: this.#inFlight.size,
+      askedClaims: this.#asked.length,
+      owedReceipts: this.#window.size,
+    };
   }
 
   /** False if `match` would do nothing. */
@@ -91,14 +96,16 @@ export class Matcher {
   /** Takes a node's report of an agent's open claims. `match` replies to it. */
   onClaim(question: QuestionOf<'claim'>, from: NodeId, questionId: number, state: ClusterState, nowMs: number, respond: Respond): void {
     const by = state.registry.get(question.agent)?.by;
-    const open = this.#demands.isNews(from, questionId, question.agent) ? this.#demands.setOpen(from, question, nowMs, by) : undefined;
+    const open = this.#reportedClaims.isNews(from, questionId, question.agent)
+      ? this.#reportedClaims.setOpen(from, question, nowMs, by)
+      : undefined;
     if (open !== undefined) this.wake();
     this.#asked.push({ agent: question.agent, from, ending: question.waitMs === 0 ? open : undefined, respond });
   }
 
   /** Drops the claims of an agent whose registration has ended. */
   forget(agent: AgentId): void {
-    this.#demands.forget(agent);
+    this.#reportedClaims.forget(agent);
   }
 
   onAssigned(task: TaskId): void {
@@ -120,7 +127,7 @@ export class Matcher {
       if (served.get(agent) !== true) served.set(agent, state.tasks.get(task)?.fence === fenceOf(state.index, k));
     }
     for (const [agent, isServed] of served) {
-      this.#demands.onApplied(agent, isServed);
+      this.#reportedClaims.onApplied(agent, isServed);
       if (!isServed) this.#window.onSettled(agent);
     }
     this.wake();
@@ -132,18 +139,18 @@ export class Matcher {
     if (this.#search === 'due') this.#search = hasWork(state) ? this.#assign(state, state.tasks, ts, nowMs, propose) : 'done';
     // A claim that doesn't wait must not end before the scheduler has got to it.
     const stays = ({ agent, ending }: AskedClaim): boolean =>
-      this.#search === 'cut' && ending !== undefined && this.#demands.isUnused(agent, ending, nowMs);
+      this.#search === 'cut' && ending !== undefined && this.#reportedClaims.isUnused(agent, ending, nowMs);
     const answered = this.#asked.filter((asked) => !stays(asked));
     this.#asked = this.#asked.filter(stays);
     for (const { agent, from, ending, respond } of answered) {
-      if (ending !== undefined) this.#demands.end(agent, from, ending);
-      respond({ kind: 'claim', index: this.#demands.assignedAt(agent) ?? this.#beganAt });
+      if (ending !== undefined) this.#reportedClaims.end(agent, from, ending);
+      respond({ kind: 'claim', index: this.#reportedClaims.assignedAt(agent) ?? this.#beganAt });
     }
   }
 
   /** The overdue tasks of soft agents that something else has wanted since the last call. */
   takeWanted(overdue: readonly StoredTask[], state: ClusterState, ts: number, nowMs: number): Iterable<Task> {
-    return wantedOf(state, overdue, this.#demands.takeAsked(nowMs, this.#silenceTest(state, nowMs)), ts, this.#memory);
+    return wantedOf(state, overdue, this.#reportedClaims.takeAsked(nowMs, this.#silenceTest(state, nowMs)), ts, this.#memory);
   }
 
   /** False if `takeWanted` has stopped at a limit, and needs the same tasks again. */
@@ -156,7 +163,7 @@ export class Matcher {
    * skips its assignment.
    */
   matchNew(proposed: readonly Proposed[], state: ClusterState, nowMs: number, propose: Propose): void {
-    if (this.#demands.isEmpty) return;
+    if (this.#reportedClaims.isEmpty) return;
     const coming = new Map<TaskId, StoredTask>();
     let latestTs = 0;
     for (const { index, ts, commands } of proposed) {
@@ -194,12 +201,12 @@ export class Matcher {
     const lastLookup = this.#memory.lookups + maxLookups;
     for (let round = 0; round < maxRounds && this.#inFlight.size < maxInFlight && this.#memory.lookups < lastLookup; round++) {
       if (this.#window.isFull) break;
-      const demand = this.#demands.at(nowMs, this.#silenceTest(state, nowMs));
+      const demand = this.#reportedClaims.at(nowMs, this.#silenceTest(state, nowMs));
       // Each task may go to another agent.
       const limit = demand.size > maxOwingAgents ? maxOwingAgents : maxAssignmentsPerCommand;
       const assignments = schedule(state, demand, ts, this.#inFlight, limit, { memory: this.#memory, pending: tasks.pending });
       if (assignments.length === 0) return 'done';
-      const nodes = this.#demands.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs);
+      const nodes = this.#reportedClaims.nodesFor(assignments, (id) => tasks.get(id)?.type, nowMs);
       const index = propose({
         op: 'AssignTasks',
         assignments,
@@ -209,7 +216,7 @@ export class Matcher {
       if (index === undefined) return 'done';
       for (const { task, agent } of assignments) this.#inFlight.set(task, agent);
       for (const [{ agent }] of streaksOf(assignments, (a, b) => a.agent === b.agent)) {
-        this.#demands.onProposed(agent, index);
+        this.#reportedClaims.onProposed(agent, index);
         this.#window.onAssigned(defined(state.registry.get(agent), 'only a registered agent gets tasks'), nowMs);
       }
     }

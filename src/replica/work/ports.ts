@@ -28,6 +28,6 @@ export interface Proposed {
 
 export type Respond = (reply: Reply) => void;
 
-export interface LeaderLine {
+export interface LeaderPort {
   ask(question: Question, done: Respond): void;
 }

@@ -72,7 +72,7 @@ export class SilentAgents {
   }
 
   /** Proposes to mark the silent agents down. Returns false if Raft has refused a command. */
-  patrol(state: ClusterState, ts: number, nowMs: number, propose: Propose): boolean {
+  maintain(state: ClusterState, ts: number, nowMs: number, propose: Propose): boolean {
     const silent = this.#findSilent(state, nowMs);
     for (let at = 0; at < silent.length; at += maxPerCommand) {
       const lost = silent.slice(at, at + maxPerCommand);

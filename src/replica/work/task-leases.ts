@@ -19,7 +19,7 @@ import { type FenceRange, FenceRanges } from './fence-ranges.ts';
 import type { Liveness } from './liveness.ts';
 import type { Matcher } from './matcher.ts';
 import type { Propose, Proposer, Respond } from './ports.ts';
-import { Rounds } from './rounds.ts';
+import { SliceCursor } from './slice-cursor.ts';
 import type { TaskProgress } from './task-progress.ts';
 
 /**
@@ -104,7 +104,7 @@ export class TaskLeases {
   /** Renewals that wait until the log says that their task has begun. */
   readonly #waiting = new TransientMap<TaskId, Renewal[]>();
   /** Soft leases that nothing wants stay overdue, and there may be a million. */
-  readonly #overdue = new Rounds(overduePart);
+  readonly #overdue = new SliceCursor(overduePart);
 
   /** @param accused the agents that the leader has proposed to mark down. `SilentAgents` keeps the set up to date. */
   constructor(parts: LeaseParts, accused: ReadonlySet<AgentId>, wants: Wants) {
@@ -222,7 +222,7 @@ export class TaskLeases {
   }
 
   /** Proposes to expire the leases that have run out, and to requeue the tasks whose node can't deliver them. */
-  patrol(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
+  maintain(state: ClusterState, ts: number, nowMs: number, propose: Propose): void {
     const listenedMs = this.#parts.liveness.listenedMs(nowMs);
     const wanted = this.#wantedOfSoft(state, ts, nowMs);
     this.#proposeFor(

@@ -1,5 +1,5 @@
 import { taskId } from '../../core/ids.ts';
-import { frozenEntries } from '../../registry/former.ts';
+import { frozenEntries } from '../../registry/copy-on-write-views.ts';
 import type { HistoryTable } from '../../tasks/history-table.ts';
 import type { RecordFields, SnapshotRecord } from './snapshot-fields.ts';
 

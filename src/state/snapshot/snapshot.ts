@@ -2,7 +2,7 @@ import { type LogIndex, type NodeId, nodeId, taskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import type { Agent, Rest } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';
-import { frozenEntries } from '../../registry/former.ts';
+import { frozenEntries } from '../../registry/copy-on-write-views.ts';
 import type { Batches, StoredBatch } from '../../tasks/batches.ts';
 import type { Copies } from '../copies.ts';
 import type { Decision, Decisions } from '../decisions.ts';

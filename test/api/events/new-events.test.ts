@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { followInTurns } from '../../../src/api/events/new-events.ts';
-import { eventTurns } from '../../../src/intake/stream-room.ts';
+import { eventTurns } from '../../../src/intake/stream-limits.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { defined } from '../../../src/core/assert.ts';
 import type { ToldEvent } from '../../../src/replica/event-log.ts';

@@ -3,19 +3,26 @@ import { Witnesses } from '../../../src/byzantine/agreement/witnesses.ts';
 import { BallotBox } from '../../../src/byzantine/ballots/ballot-box.ts';
 import { expired, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { someDigest } from '../../support/votes/electorate.ts';
-import { motion, Signing, statement } from '../../support/votes/byzantine.ts';
+import { proposalFacts, Signing, statement } from '../../support/votes/byzantine.ts';
 
 const sign = new Signing();
 const witnessOf = (choice: number, fields: Partial<Witness>): Witness => {
   const outcome = Uint8Array.of(choice);
-  return { proposal: motion.proposal, value: sign.valueOf(motion.proposal, outcome), outcome, ballots: [], expiries: [], ...fields };
+  return {
+    proposal: proposalFacts.proposal,
+    value: sign.valueOf(proposalFacts.proposal, outcome),
+    outcome,
+    ballots: [],
+    expiries: [],
+    ...fields,
+  };
 };
 const byBallots = (choice: number): Witness => witnessOf(choice, { ballots: [1, 2, 3].map((voter) => sign.by(voter, choice)) });
-const byExpiries = (): Witness => witnessOf(expired, { expiries: [1, 2, 3].map((voter) => sign.expiryBy(voter, motion, 0)) });
+const byExpiries = (): Witness => witnessOf(expired, { expiries: [1, 2, 3].map((voter) => sign.expiryBy(voter, proposalFacts, 0)) });
 
 function setUp(kept: readonly Witness[] = []): { box: BallotBox; witnesses: Witnesses } {
-  const box = new BallotBox(motion, sign);
-  return { box, witnesses: new Witnesses(motion, sign, box, kept) };
+  const box = new BallotBox(proposalFacts, sign);
+  return { box, witnesses: new Witnesses(proposalFacts, sign, box, kept) };
 }
 
 describe("byzantine: a member's witnesses", () => {
@@ -44,8 +51,8 @@ describe("byzantine: a member's witnesses", () => {
     const { box, witnesses } = setUp();
     for (const choice of [1, 0]) box.addBallot(sign.by(1, choice));
     box.addBallot(sign.by(2, 0));
-    box.addExpiry(sign.expiryBy(1, motion, 0));
-    box.addExpiry(sign.expiryBy(2, motion));
+    box.addExpiry(sign.expiryBy(1, proposalFacts, 0));
+    box.addExpiry(sign.expiryBy(2, proposalFacts));
     const ballots = (choice: number) => [sign.forged(1, choice), sign.forged(2, choice), sign.by(3, choice)];
     const expiries = (forger: number) => byExpiries().expiries.map((each) => (each.expiry.voter === forger ? { ...each } : each));
 

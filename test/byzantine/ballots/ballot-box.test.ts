@@ -4,10 +4,10 @@ import { BallotBox } from '../../../src/byzantine/ballots/ballot-box.ts';
 import { faultOf, tallyOf } from '../../../src/byzantine/ballots/tally.ts';
 import type { Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { expired, split } from '../../../src/byzantine/ballots/witness.ts';
-import { motion, Signing } from '../../support/votes/byzantine.ts';
+import { proposalFacts, Signing } from '../../support/votes/byzantine.ts';
 
 const sign = new Signing();
-const box = (of = motion): BallotBox => new BallotBox(of, sign);
+const box = (of = proposalFacts): BallotBox => new BallotBox(of, sign);
 
 describe('byzantine: outcomes of ballots', () => {
   const table = [
@@ -23,12 +23,12 @@ describe('byzantine: outcomes of ballots', () => {
     it(title, () => {
       const ballots = choices.map((choice, voter) => sign.by(voter, choice));
 
-      expect(tallyOf(motion, ballots, []).conclusive?.[0]).to.equal(outcome);
+      expect(tallyOf(proposalFacts, ballots, []).conclusive?.[0]).to.equal(outcome);
     });
   }
 
   it('an item expires by a quorum, each item by itself', () => {
-    const bundle = { ...motion, items: 3 };
+    const bundle = { ...proposalFacts, items: 3 };
     const ballots = [0, 1, 2].map((voter) => sign.by(voter, 0, voter === 0 ? 0 : 1, voter === 0 ? 0 : 1));
     const expiries = [1, 2, 3].map((voter) => sign.expiryBy(voter, bundle, 1, 2));
 
@@ -88,7 +88,7 @@ describe('byzantine: the ballot box', () => {
   });
 
   it('names the items that are open at the deadline', () => {
-    const bundle = { ...motion, items: 3 };
+    const bundle = { ...proposalFacts, items: 3 };
     const taken = box(bundle);
     for (const voter of [0, 1, 2]) taken.addBallot(sign.by(voter, 0, voter === 0 ? 0 : 1, 1));
 
@@ -98,18 +98,18 @@ describe('byzantine: the ballot box', () => {
   it('expires with a quorum of expiries, one a voter', () => {
     const taken = box();
     taken.addBallot(sign.by(0, 0));
-    taken.addExpiry(sign.expiryBy(0, motion, 0));
-    taken.addExpiry(sign.expiryBy(1, motion, 0));
+    taken.addExpiry(sign.expiryBy(0, proposalFacts, 0));
+    taken.addExpiry(sign.expiryBy(1, proposalFacts, 0));
     expect(taken.afterExpiry).to.equal(undefined);
 
-    taken.addExpiry(sign.expiryBy(2, motion, 0));
+    taken.addExpiry(sign.expiryBy(2, proposalFacts, 0));
 
     expect(taken.afterExpiry?.outcome).to.deep.equal(Uint8Array.of(expired));
     expect(taken.conclusive).to.equal(undefined);
   });
 
   it('lets an expiry grow, and reports a member that signed two of which neither contains the other', () => {
-    const bundle = { ...motion, items: 3 };
+    const bundle = { ...proposalFacts, items: 3 };
     const taken = box(bundle);
     for (const voter of [0, 1]) taken.addExpiry(sign.expiryBy(voter, bundle, 0, 1, 2));
     for (const voter of [0, 1, 2]) taken.addBallot(sign.by(voter, 0, 0, voter === 2 ? 1 : 0));
@@ -126,7 +126,9 @@ describe('byzantine: the ballot box', () => {
   });
 
   it('rejects an invalid expiry, and one not signed by its voter', () => {
-    const verdicts = [sign.expiryBy(4, motion, 0), { ...sign.expiryBy(1, motion, 0) }].map((expiry) => box().addExpiry(expiry));
+    const verdicts = [sign.expiryBy(4, proposalFacts, 0), { ...sign.expiryBy(1, proposalFacts, 0) }].map((expiry) =>
+      box().addExpiry(expiry),
+    );
 
     expect(verdicts).to.deep.equal(['malformed expiry', 'expiry not signed by its voter'].map((why) => ({ type: 'rejected', why })));
   });
@@ -134,7 +136,7 @@ describe('byzantine: the ballot box', () => {
   it('checks no signature that its caller has checked', () => {
     expect([
       box().addBallot(sign.forged(1, 0), 'checked').type,
-      box().addExpiry({ ...sign.expiryBy(1, motion, 0) }, 'checked').type,
+      box().addExpiry({ ...sign.expiryBy(1, proposalFacts, 0) }, 'checked').type,
     ]).to.deep.equal(['taken', 'taken']);
   });
 
@@ -142,7 +144,7 @@ describe('byzantine: the ballot box', () => {
     const taken = box();
     const first = sign.by(1, 0);
     const second = sign.by(1, 1);
-    const expiry = sign.expiryBy(2, motion, 0);
+    const expiry = sign.expiryBy(2, proposalFacts, 0);
     for (const ballot of [first, second]) taken.addBallot(ballot);
     taken.addExpiry(expiry);
 
@@ -150,7 +152,7 @@ describe('byzantine: the ballot box', () => {
   });
 
   it('counts an expiry that has grown once, and a voter with two for nothing', () => {
-    const bundle = { ...motion, items: 2 };
+    const bundle = { ...proposalFacts, items: 2 };
     const taken = box(bundle);
     for (const voter of [0, 1, 2]) taken.addBallot(sign.by(voter, voter === 2 ? 1 : 0, 0));
     for (const [voter, ...items] of [
@@ -181,7 +183,7 @@ describe('byzantine: the ballot box', () => {
   });
 
   it('opens an item again that rested on a ballot that is one of two', () => {
-    const taken = box({ ...motion, items: 2 });
+    const taken = box({ ...proposalFacts, items: 2 });
     for (const voter of [0, 1, 3]) taken.addBallot(sign.by(voter, 0, voter === 3 ? abstain : 0));
     expect(taken.openItems).to.deep.equal(Uint8Array.of(0b10));
 
@@ -195,25 +197,25 @@ describe('byzantine: the ballot box', () => {
 describe('byzantine: witnesses', () => {
   const outcome = Uint8Array.of(0);
   const good: Witness = {
-    proposal: motion.proposal,
-    value: sign.valueOf(motion.proposal, outcome),
+    proposal: proposalFacts.proposal,
+    value: sign.valueOf(proposalFacts.proposal, outcome),
     outcome,
     ballots: [0, 1, 2].map((voter) => sign.by(voter, 0)),
     expiries: [],
   };
   const gone: Witness = {
     ...good,
-    value: sign.valueOf(motion.proposal, Uint8Array.of(expired)),
+    value: sign.valueOf(proposalFacts.proposal, Uint8Array.of(expired)),
     outcome: Uint8Array.of(expired),
     ballots: [],
-    expiries: [0, 1, 2].map((voter) => sign.expiryBy(voter, motion, 0)),
+    expiries: [0, 1, 2].map((voter) => sign.expiryBy(voter, proposalFacts, 0)),
   };
 
   it('convince every member when their ballots show the outcome', () => {
-    expect(faultOf(motion, sign, good)).to.equal(undefined);
-    expect(faultOf(motion, sign, gone)).to.equal(undefined);
-    const all = { ballots: [...good.ballots, sign.by(3, 1)], expiries: [...gone.expiries, sign.expiryBy(3, motion, 0)] };
-    expect(faultOf(motion, sign, { ...good, ...all }), 'one of each member').to.equal(undefined);
+    expect(faultOf(proposalFacts, sign, good)).to.equal(undefined);
+    expect(faultOf(proposalFacts, sign, gone)).to.equal(undefined);
+    const all = { ballots: [...good.ballots, sign.by(3, 1)], expiries: [...gone.expiries, sign.expiryBy(3, proposalFacts, 0)] };
+    expect(faultOf(proposalFacts, sign, { ...good, ...all }), 'one of each member').to.equal(undefined);
   });
 
   const first = sign.by(0, 0);
@@ -225,26 +227,26 @@ describe('byzantine: witnesses', () => {
     ['a ballot is malformed', { ...good, ballots: [...good.ballots, sign.by(4, 0)] }],
     [
       'it has more ballots or expiries than members',
-      { ...gone, expiries: [0, 1, 2, 3, 4].map((voter) => sign.expiryBy(voter, motion, 0)) },
+      { ...gone, expiries: [0, 1, 2, 3, 4].map((voter) => sign.expiryBy(voter, proposalFacts, 0)) },
     ],
-    ['an expiry is malformed', { ...gone, expiries: [...gone.expiries, sign.expiryBy(4, motion, 0)] }],
+    ['an expiry is malformed', { ...gone, expiries: [...gone.expiries, sign.expiryBy(4, proposalFacts, 0)] }],
     ['it has two ballots from one voter', { ...good, ballots: [first, second, sign.by(1, 0)] }],
     ['its ballots do not show the outcome of item 0', { ...good, ballots: [first, second, sign.by(2, 1)] }],
     ['its ballots do not show the outcome of item 0', { ...good, ballots: [first, second] }],
     ['its ballots do not show the outcome of item 0', { ...good, outcome: Uint8Array.of(split) }],
     ['its ballots do not show the outcome of item 0', { ...gone, expiries: gone.expiries.slice(1) }],
-    ['it has two expiries from one voter', { ...gone, expiries: [...gone.expiries.slice(1), sign.expiryBy(1, motion, 0)] }],
+    ['it has two expiries from one voter', { ...gone, expiries: [...gone.expiries.slice(1), sign.expiryBy(1, proposalFacts, 0)] }],
     ['its value is not the digest of its outcome', { ...good, value: gone.value }],
     ['a ballot is not signed by its voter', { ...good, ballots: [first, second, sign.forged(2, 0)] }],
     ['an expiry is not signed by its voter', { ...gone, expiries: [...gone.expiries.slice(1), forgedExpiry()] }],
   ] as const;
   for (const [why, witness] of table) {
     it(`are bad when ${why}`, () => {
-      expect(faultOf(motion, sign, witness)).to.equal(why);
+      expect(faultOf(proposalFacts, sign, witness)).to.equal(why);
     });
   }
 
   function forgedExpiry() {
-    return sign.expiry(1, { proposal: motion.proposal, voter: 0, items: Uint8Array.of(1) });
+    return sign.expiry(1, { proposal: proposalFacts.proposal, voter: 0, items: Uint8Array.of(1) });
   }
 });

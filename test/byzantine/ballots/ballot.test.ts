@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { abstain, bitmapOf, hasBit, isBallotFor, isBitmap, isExpiryFor, withBit } from '../../../src/byzantine/ballots/ballot.ts';
 import { expired, split } from '../../../src/byzantine/ballots/witness.ts';
-import { motion, x } from '../../support/votes/byzantine.ts';
+import { proposalFacts, x } from '../../support/votes/byzantine.ts';
 
 describe('byzantine: bitmaps', () => {
   it('have the lowest bit of the first byte first', () => {
@@ -25,17 +25,21 @@ describe('byzantine: bitmaps', () => {
 
 describe('byzantine: what belongs to a vote', () => {
   it('is a ballot for its proposal, with a valid choice for every item', () => {
-    const ballot = { proposal: motion.proposal, voter: 3, choices: Uint8Array.of(1, abstain) };
+    const ballot = { proposal: proposalFacts.proposal, voter: 3, choices: Uint8Array.of(1, abstain) };
     const changes = [{}, { proposal: x }, { choices: Uint8Array.of(0, 2) }];
 
-    expect(changes.map((fields) => isBallotFor({ ...motion, items: 2 }, { ...ballot, ...fields }))).to.deep.equal([true, false, false]);
+    expect(changes.map((fields) => isBallotFor({ ...proposalFacts, items: 2 }, { ...ballot, ...fields }))).to.deep.equal([
+      true,
+      false,
+      false,
+    ]);
   });
 
   it('is an expiry for its proposal and its items, by a member', () => {
-    const expiry = { proposal: motion.proposal, voter: 3, items: Uint8Array.of(1) };
+    const expiry = { proposal: proposalFacts.proposal, voter: 3, items: Uint8Array.of(1) };
     const changes = [{}, { proposal: x }, { voter: 4 }, { items: Uint8Array.of(2) }];
 
-    expect(changes.map((fields) => isExpiryFor(motion, { ...expiry, ...fields }))).to.deep.equal([true, false, false, false]);
+    expect(changes.map((fields) => isExpiryFor(proposalFacts, { ...expiry, ...fields }))).to.deep.equal([true, false, false, false]);
   });
 
   it('has the bytes that certificates of all releases have for an abstention, a split and an expiry', () => {

@@ -5,7 +5,7 @@ import { verifyBatched } from '../../../src/byzantine/certificates/attestation.t
 import { type Certificate, checkCertificate, encodeCertificate } from '../../../src/byzantine/certificates/certificate.ts';
 import { isProven } from '../../../src/byzantine/certificates/evidence-check.ts';
 import { checkGuard, type GuardFlaw, guardFlawText, payloadDigest } from '../../../src/byzantine/certificates/guard.ts';
-import { rememberSignatures } from '../../../src/byzantine/certificates/member-notary.ts';
+import { rememberSignatures } from '../../../src/byzantine/certificates/member-crypto.ts';
 import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import { nodeHashes } from '../../../src/crypto/node.ts';
 import { nodeId } from '../../../src/core/ids.ts';

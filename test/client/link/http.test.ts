@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { expect } from 'chai';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { HttpError } from '../../../src/client/link/http-error.ts';
-import { Http } from '../../../src/client/link/http.ts';
+import { ClusterHttp } from '../../../src/client/link/http.ts';
 import type { HttpAnswer, HttpInit } from '../../../src/client/link/secure-fetch.ts';
 import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
@@ -50,7 +50,8 @@ describe('client: HTTP', () => {
     };
   }
 
-  const http = (timeoutMs = 9000): Http => new Http({ endpoints: cluster.nodes.map(({ url }) => url), timeoutMs, surroundings: cluster });
+  const http = (timeoutMs = 9000): ClusterHttp =>
+    new ClusterHttp({ endpoints: cluster.nodes.map(({ url }) => url), timeoutMs, surroundings: cluster });
   const codeOf = (promise: Promise<unknown>): Promise<unknown> =>
     cluster.outcome(
       promise.then(
@@ -114,7 +115,7 @@ describe('client: HTTP', () => {
   it("says that it refuses a node's certificate, and that a write was not sent", async () => {
     serve(failing('SELF_SIGNED_CERT_IN_CHAIN'));
     const [{ url } = { url: '' }] = cluster.nodes;
-    const client = new Http({ endpoints: [url], timeoutMs: 9000, surroundings: cluster });
+    const client = new ClusterHttp({ endpoints: [url], timeoutMs: 9000, surroundings: cluster });
 
     const error = await cluster.outcome(client.request('POST', '/x').catch((why: unknown) => why));
 
@@ -293,7 +294,7 @@ describe('client: HTTP', () => {
     function codeAfter(answers: readonly Handler[], method: 'GET' | 'POST', isRepeatable = false): Promise<unknown> {
       asked = [];
       serve((url, init) => (answers[Math.min(asked.length, answers.length) - 1] ?? hang)(url, init));
-      const sole = new Http({ endpoints: cluster.nodes.slice(0, 1).map(({ url }) => url), timeoutMs: 9000, surroundings: cluster });
+      const sole = new ClusterHttp({ endpoints: cluster.nodes.slice(0, 1).map(({ url }) => url), timeoutMs: 9000, surroundings: cluster });
       return codeOf(sole.request(method, '/v1/tasks', { isRepeatable }));
     }
 
@@ -433,7 +434,7 @@ describe('client: HTTP', () => {
       const seen: unknown[] = [];
       const abort = new AbortController();
       const endpoints = cluster.nodes.map(({ url }) => url);
-      const client = new Http({ endpoints, timeoutMs: 9000, surroundings: cluster, signal: abort.signal });
+      const client = new ClusterHttp({ endpoints, timeoutMs: 9000, surroundings: cluster, signal: abort.signal });
       const reading = (async () => {
         for await (const { data } of client.events('/v1/events', {})) seen.push(data);
       })();

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { type Status, statusSchema } from '../../../daemon/cli/answers/status.ts';
 import { CliError } from '../../../daemon/cli/errors.ts';
-import { Http } from '../../../daemon/cli/http.ts';
+import { CliHttp } from '../../../daemon/cli/http.ts';
 import { type Check, failOn, healthChecks, setupChecks } from '../../../daemon/doctor/cluster-checks.ts';
 import { nodeChecks } from '../../../daemon/doctor/machine-checks.ts';
 import { lostStores, type MemberView, viewsOf } from '../../../daemon/doctor/member-view.ts';
@@ -226,7 +226,7 @@ describe('daemon: health of a cluster', () => {
     const node = await fakeNode({ 'GET /v1/status': [503, { code: 'unavailable', status: 503, detail }] });
     const [, http = ''] = node.at;
     const asked = statusOf('node-1', { members: members.map((member) => (member.name === 'node-1' ? member : { ...member, http })) });
-    const at = (url: string) => new Http({ endpoints: [url], timeoutMs: 10_000, signal: new AbortController().signal });
+    const at = (url: string) => new CliHttp({ endpoints: [url], timeoutMs: 10_000, signal: new AbortController().signal });
     const session = { at, atLearner: at };
 
     const checks = healthChecks(asked, await viewsOf(asked, session));
@@ -254,7 +254,7 @@ describe('daemon: health of a cluster', () => {
     const node = await fakeNode({ 'GET /v1/status': [200, statusOf('node-3', { clusterId: 'copy' })] });
     const [, http = ''] = node.at;
     const asked = statusOf('node-1', { members: members.map((member) => ({ ...member, http })) });
-    const at = (url: string) => new Http({ endpoints: [url], timeoutMs: 10_000, signal: new AbortController().signal });
+    const at = (url: string) => new CliHttp({ endpoints: [url], timeoutMs: 10_000, signal: new AbortController().signal });
     const session = { at, atLearner: at };
 
     const seen = await viewsOf(asked, session, [{ url: 'http://new', status: statusOf('node-2') }]);
@@ -276,7 +276,7 @@ describe('daemon: health of a cluster', () => {
     const node = await fakeNode({ 'GET /v1/status': [200, statusOf('node-1', { members: alone, commitIndex: 3 })] });
     const [, http = ''] = node.at;
     const asked = statusOf('node-2', { members: members.slice(0, 2).map((member) => ({ ...member, http })), commitIndex: 70 });
-    const at = (url: string) => new Http({ endpoints: [url], timeoutMs: 10_000, signal: new AbortController().signal });
+    const at = (url: string) => new CliHttp({ endpoints: [url], timeoutMs: 10_000, signal: new AbortController().signal });
     const session = { at, atLearner: at };
 
     const checks = healthChecks(asked, await viewsOf(asked, session));
@@ -482,7 +482,7 @@ describe('daemon: health of a node of this machine', () => {
   after(() => rmSync(folder, { recursive: true, force: true }));
   const check = (directory: string, env = {}): Promise<readonly Check[]> =>
     nodeChecks(directory, env, {
-      at: (url) => new Http({ endpoints: [url], timeoutMs: 10_000, signal: new AbortController().signal }),
+      at: (url) => new CliHttp({ endpoints: [url], timeoutMs: 10_000, signal: new AbortController().signal }),
     });
 
   it('does not advise to stop a node that runs and asks for a token', async () => {

@@ -1,17 +1,17 @@
 import { expect } from 'chai';
-import { chooseAddress, portAddressIn, type Whereabouts } from '../../../daemon/node/address-choice.ts';
+import { chooseAddress, portAddressIn, type NetworkLocation } from '../../../daemon/node/address-choice.ts';
 import { joiningAddresses } from '../../../daemon/node/addresses.ts';
 import { machineAddresses } from '../../../daemon/node/machine-addresses.ts';
 import { defined } from '../../../src/core/assert.ts';
 
 describe('daemon: the address that a node announces', () => {
-  const here: Whereabouts = {
+  const here: NetworkLocation = {
     local: ['127.0.0.1', '10.0.0.2', '10.1.0.2', 'fd00::2'],
     candidates: ['fd00::2', '10.0.0.2', '10.1.0.2'],
     preferred: [],
     wasOwn: (address) => ['10.0.0.9:7501', 'https://10.0.0.2:7401'].includes(address),
   };
-  const chosen = (known: string, listening: string, change: Partial<Whereabouts> = {}): string | undefined =>
+  const chosen = (known: string, listening: string, change: Partial<NetworkLocation> = {}): string | undefined =>
     chooseAddress(known, defined(portAddressIn(listening), 'an address'), { ...here, ...change });
 
   for (const [what, known, listening, expected] of [

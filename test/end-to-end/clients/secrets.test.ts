@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient } from '../../../src/client/index.ts';
 import { askForSecret, putSecret, readSecret } from '../../../src/client/calls/sealing.ts';
-import { Http } from '../../../src/client/link/http.ts';
+import { ClusterHttp } from '../../../src/client/link/http.ts';
 import { realSurroundings } from '../../../src/client/surroundings.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { json, served, servedCall, until, untilSlowly } from '../../support/polling.ts';
@@ -62,8 +62,8 @@ describe('end to end: secrets that no node can read', function () {
     await cluster.down();
   });
 
-  const http = (node: number): Http =>
-    new Http({ endpoints: [cluster.endpoints[node] ?? ''], timeoutMs: 10_000, surroundings: realSurroundings });
+  const http = (node: number): ClusterHttp =>
+    new ClusterHttp({ endpoints: [cluster.endpoints[node] ?? ''], timeoutMs: 10_000, surroundings: realSurroundings });
   const run = (...args: string[]): Promise<Outcome> => servedCommand('--endpoints', cluster.endpoints[1] ?? '', ...args);
 
   it('puts a value, asks for it, and reads it at another node; it is in no file and no answer of any node', async () => {

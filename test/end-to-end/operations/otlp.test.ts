@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { expect } from 'chai';
 import { createClient, createWorker, FatalTaskError } from '../../../src/client/index.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
-import { Courier } from '../../../src/node/telemetry/courier.ts';
+import { BatchExporter } from '../../../src/node/telemetry/batch-exporter.ts';
 import { otlpJson } from '../../../src/node/telemetry/otlp-json.ts';
 import { collectorOf } from '../../../src/node/telemetry/otlp.ts';
 import type { TraceSpan } from '../../../src/node/telemetry/spans.ts';
@@ -54,15 +54,20 @@ describe("end to end: traces, read by OpenTelemetry's own decoder", () => {
       const resource = { 'service.name': 'quorate' };
       const url = `http://127.0.0.1:${ports[protocol]}/v1/traces`;
       const receiver = collectorOf({ protocol, url, headers: { 'X-Key': 'k' }, resource, timeoutMs: 10_000 });
-      const courier = new Courier(receiver, { leader: () => 'self', keepMs: 0, clock: { monotonicMs: () => 0 }, logger: silentLogger });
+      const exporter = new BatchExporter(receiver, {
+        leader: () => 'self',
+        keepMs: 0,
+        clock: { monotonicMs: () => 0 },
+        logger: silentLogger,
+      });
 
-      courier.add(() => [full, bare], 512);
-      courier.tick();
-      await until('the response', () => courier.counts.dropped || undefined).finally(() => courier.stop());
+      exporter.add(() => [full, bare], 512);
+      exporter.tick();
+      await until('the response', () => exporter.counts.dropped || undefined).finally(() => exporter.stop());
 
       const json = JSON.parse(String(otlpJson.requestOf(resource, [full, bare])).replace(',"attributes":[]', ''));
       expect(await until('the request', () => requests[0])).to.deep.equal({ protocol, key: 'k', ...json });
-      expect(courier.counts).to.deep.equal({ sent: 511, dropped: 1 });
+      expect(exporter.counts).to.deep.equal({ sent: 511, dropped: 1 });
     });
 
     it(`leave a daemon over ${protocol}, if OTEL_EXPORTER_OTLP_PROTOCOL says so`, async () => {

@@ -14,7 +14,7 @@ import { configurationOf } from '../../../src/raft/configuration.ts';
 import type { Entry, HardState } from '../../../src/raft/messages.ts';
 import { decodeRejoin } from '../../../src/raft/rejoin.ts';
 import { genesisChain, nextChain } from '../../../src/replica/audit/log-chain.ts';
-import { Guard } from '../../../src/replica/guarded/guard.ts';
+import { CertificateGuard } from '../../../src/replica/guarded/certificate-guard.ts';
 import { Flaw } from '../../../src/state/field.ts';
 import type { SnapshotRecord } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../../src/state/state.ts';
@@ -50,7 +50,7 @@ export const founding = { ...fiveMembers, members: fiveMembers.members.slice(0, 
 
 /** Applies entries as a node does. Returns the rejected ones. */
 function replay(state: ClusterState, founders: EpochConfiguration, entries: readonly Entry[]): readonly unknown[] {
-  const guard = new Guard({ rules, founding: founders });
+  const guard = new CertificateGuard({ rules, founding: founders });
   guard.restore([], configurationOf(founders.members.map((member) => member.nodeId)));
   const refused: unknown[] = [];
   for (const entry of entries) {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { TaskNews } from '../../../src/client/worker/task-news.ts';
+import { AttemptUpdates } from '../../../src/client/worker/attempt-updates.ts';
 import { type NodeId, nodeId, taskId } from '../../../src/core/ids.ts';
 import { OutputKeeper, type WrittenOutput } from '../../../src/node/work/output-keeper.ts';
 import { TaskOutputs } from '../../../src/node/work/task-outputs.ts';
@@ -145,7 +145,7 @@ describe('node: output of tasks', () => {
   });
 
   it('is sent by a worker until the cluster has taken it', () => {
-    const news = new TaskNews();
+    const news = new AttemptUpdates();
 
     news.write('ä');
     news.tell();

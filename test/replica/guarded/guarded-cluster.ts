@@ -8,7 +8,7 @@ import { publicKeyOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { defined } from '../../../src/core/assert.ts';
 import type { LogIndex, NodeId } from '../../../src/core/ids.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Guard, type Judged } from '../../../src/replica/guarded/guard.ts';
+import { CertificateGuard, type Judged } from '../../../src/replica/guarded/certificate-guard.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { Answer } from '../../../src/core/errors.ts';
 import type { MemberChange } from '../../../src/raft/configuration-change.ts';
@@ -21,7 +21,7 @@ export const rules: EpochRules = { hashes: nodeHashes, verify: verifySignature, 
 export const deployment: GuardedAction = { kind: 'deployment-approve', subject: 'deploy:web', payload: 'v2' };
 
 /** A guard that accepts every entry into its own log. */
-class LyingGuard extends Guard {
+class LyingGuard extends CertificateGuard {
   override refusalOf(): undefined {
     return undefined;
   }
@@ -60,7 +60,8 @@ export class Cluster {
     this.ids = new Electorate(nodes).configuration.members.map((member) => member.nodeId);
     const all = new Electorate(nodes).configuration;
     this.founding = { ...all, members: all.members.slice(0, founders) };
-    const guardOf = (id: NodeId) => new (liars.includes(this.ids.indexOf(id)) ? LyingGuard : Guard)({ rules, founding: this.founding });
+    const guardOf = (id: NodeId) =>
+      new (liars.includes(this.ids.indexOf(id)) ? LyingGuard : CertificateGuard)({ rules, founding: this.founding });
     const approvalOf = (_id: NodeId, action: GuardedAction, mayAsk: boolean) => {
       if (mayAsk) this.wanted.add(action.payload);
       return this.approves && this.wanted.has(action.payload)

@@ -6,7 +6,7 @@ import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
-import { Guard } from '../../../src/replica/guarded/guard.ts';
+import { CertificateGuard } from '../../../src/replica/guarded/certificate-guard.ts';
 import { exchangeOf } from '../../../src/replica/leader/changes.ts';
 import type { Answer } from '../../../src/core/errors.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
@@ -651,7 +651,7 @@ describe('node: certified epochs @slow', () => {
         return { configuration: Buffer.from(encodeConfiguration(current)).toString('base64'), certificate: undefined };
       });
     };
-    const guard = new Guard({ rules, founding: cluster.founding });
+    const guard = new CertificateGuard({ rules, founding: cluster.founding });
     guard.restore(records([0, 1]), voters(0, 1));
 
     expect(() => guard.restore([], voters(0, 1, 2)), 'an eviction undone').to.throw(/epoch 1, which this node has verified/);
@@ -671,7 +671,7 @@ describe('node: certified epochs @slow', () => {
     const voters = configurationOf([0, 1, 2, 3].map((node) => cluster.id(node)));
     const next = defined(nextConfiguration(rules, cluster.founding, voters.voters), 'they have keys');
     const configuration = Buffer.from(encodeConfiguration(next)).toString('base64');
-    const guard = new Guard({ rules, founding: cluster.founding });
+    const guard = new CertificateGuard({ rules, founding: cluster.founding });
 
     guard.restore([{ configuration: configuration + ' '.repeat(2 ** 20), certificate: 'A'.repeat(2 ** 20 + 4) }], voters);
 
@@ -691,7 +691,7 @@ describe('node: certified epochs @slow', () => {
       },
     }));
 
-    expect(new Guard({ rules, founding }).epochsFrom([], shown, () => true)).to.deep.equal([founding]);
+    expect(new CertificateGuard({ rules, founding }).epochsFrom([], shown, () => true)).to.deep.equal([founding]);
     expect(read).to.deep.equal(['first']);
   });
 

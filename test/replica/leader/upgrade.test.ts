@@ -151,8 +151,8 @@ describe('replica: upgrades', () => {
       [n2, next],
     ]);
     leader.hear([[n3, next]], 0, true);
-    leader.upgrade.patrol(0);
-    leader.upgrade.patrol(48 * hourMs);
+    leader.upgrade.maintain(0);
+    leader.upgrade.maintain(48 * hourMs);
 
     expect(leader.proposed).to.deep.equal([]);
     expect(failureOf(leader.finish())?.detail).to.match(/^n3 holds the upgrade back/);
@@ -192,11 +192,11 @@ describe('replica: upgrades', () => {
     const early = [answers.length, leader.version];
     leader.auditedTo = 1;
     leader.differing = [n2];
-    leader.upgrade.patrol(100);
+    leader.upgrade.maintain(100);
     finish();
     leader.auditedTo = 2;
     leader.differing = [];
-    leader.upgrade.patrol(200);
+    leader.upgrade.maintain(200);
     leader.apply();
 
     expect(early).to.deep.equal([0, old]);
@@ -228,7 +228,7 @@ describe('replica: upgrades', () => {
     for (let i = 0; i < 100; i++) {
       for (const knows of [next, old])
         leader.upgrade.answer({ kind: 'upgrade', knows, holds: false, finish: knows === next, without: [] }, n3, i, () => {});
-      leader.upgrade.patrol(i);
+      leader.upgrade.maintain(i);
     }
 
     expect(leader.proposed).to.have.length(10);
@@ -243,9 +243,9 @@ describe('replica: upgrades', () => {
 
     leader.upgrade.answer({ ...question, without: [n3] }, n1, 0, (reply) => answers.push(reply));
     for (const lie of [question, { ...question, knows: old, finish: false }]) leader.upgrade.answer(lie, n3, 0, () => {});
-    leader.upgrade.patrol(100);
+    leader.upgrade.maintain(100);
     leader.auditedTo = 1;
-    leader.upgrade.patrol(200);
+    leader.upgrade.maintain(200);
     leader.apply();
 
     expect(answers[0]).to.deep.include({ version: next });
@@ -276,12 +276,12 @@ describe('replica: upgrades', () => {
       [n3, next],
     ]);
 
-    leader.upgrade.patrol(0);
+    leader.upgrade.maintain(0);
     leader.nowMs = 24 * hourMs - 1;
-    leader.upgrade.patrol(1);
+    leader.upgrade.maintain(1);
     const early = [...leader.proposed];
     leader.nowMs = 24 * hourMs;
-    leader.upgrade.patrol(2);
+    leader.upgrade.maintain(2);
 
     expect(early).to.deep.equal([]);
     expect(leader.proposed).to.deep.equal([{ op: 'AuditState' }, { op: 'SetStateVersion', version: next }]);
@@ -299,11 +299,11 @@ describe('replica: upgrades below the floor', () => {
   it('rise to the floor and no further once all voters know it, whatever a learner knows or a member holds', () => {
     const leader = leaderAt(1);
     leader.hear([n3, learner].map((node) => [node, old - 1]));
-    leader.upgrade.patrol(0);
+    leader.upgrade.maintain(0);
     const early = [...leader.proposed];
 
     leader.hear([[n3, next]], 0, true);
-    leader.upgrade.patrol(1);
+    leader.upgrade.maintain(1);
 
     expect(early).to.deep.equal([]);
     expect(leader.proposed).to.deep.equal([{ op: 'SetStateVersion', version: floorVersion }]);
@@ -311,7 +311,7 @@ describe('replica: upgrades below the floor', () => {
 
   it('wait for a dead voter until an operator leaves it out', () => {
     const leader = leaderAt(5);
-    leader.upgrade.patrol(48 * hourMs);
+    leader.upgrade.maintain(48 * hourMs);
 
     expect(failureOf(leader.finish())?.detail).to.match(/^no word yet from n3/);
     expect(leader.finish([n3])).to.deep.include({ version: next });
@@ -324,7 +324,7 @@ describe('replica: upgrades below the floor', () => {
 
     leader.upgrade.answer({ kind: 'upgrade', knows: next, holds: false, finish: true, without: [] }, n1, 0, (reply) => answers.push(reply));
     leader.apply();
-    leader.upgrade.patrol(1);
+    leader.upgrade.maintain(1);
     leader.apply();
 
     expect(answers).to.have.length(1);

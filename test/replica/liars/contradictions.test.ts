@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { rowsLike } from '../../../sim/drill/rows.ts';
 import { taskId } from '../../../src/core/ids.ts';
-import { ArrivingState } from '../../../src/replica/liars/arriving-state.ts';
+import { SnapshotValidator } from '../../../src/replica/liars/snapshot-validator.ts';
 import { restoreForeign } from '../../../src/replica/liars/contradictions.ts';
 import type { SnapshotRecord, SnapshotValue } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../../src/state/state.ts';
@@ -74,7 +74,7 @@ describe("state: a liar's snapshot", () => {
       Infinity,
     );
 
-    expect(new ArrivingState(new ClusterState(), false).take(data.fill(255, -1_300_001, -1))).to.contain('too large');
+    expect(new SnapshotValidator(new ClusterState(), false).take(data.fill(255, -1_300_001, -1))).to.contain('too large');
   });
 
   it('leaves a state that others take, also if it counts the most dropped messages', () => {
@@ -105,7 +105,7 @@ describe('state: rules that may take too long to compile', () => {
     upgraded.must(put);
     upgraded.must({ op: 'SetStateVersion', version: newestVersion });
     const [data = new Uint8Array()] = encodeSnapshot(upgraded.state.snapshot(), Infinity);
-    const flawAt = (own: ClusterState) => new ArrivingState(own, false).take(data);
+    const flawAt = (own: ClusterState) => new SnapshotValidator(own, false).take(data);
 
     expect(other.apply(put)).to.include({ ok: false });
     expect(flawAt(other.state)).to.contain('repeats too much');

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { nodeId } from '../../../src/core/ids.ts';
-import { Decoding } from '../../../src/replica/requests/decoding.ts';
+import { DecodeBudget } from '../../../src/replica/requests/decode-budget.ts';
 import type { SessionCommand } from '../../../src/state/commands.ts';
 import { encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { Node } from './piped-node.ts';
@@ -28,11 +28,11 @@ describe('replica: the price of a batch', () => {
   });
 
   it("takes a follower's budget by its commands, and not by their texts", () => {
-    const decoding = new Decoding({ monotonicMs: () => 0, unixMs: () => 0 });
+    const decodeBudget = new DecodeBudget({ monotonicMs: () => 0, unixMs: () => 0 });
     const sent = thousandWrites((at) => `${at}`.padEnd(200));
     const bytes = encodeSessionCommand(sent);
 
-    const paid = Array.from({ length: 200 }, () => decoding.pay(nodeId('n1'), { sent, bytes }));
+    const paid = Array.from({ length: 200 }, () => decodeBudget.pay(nodeId('n1'), { sent, bytes }));
 
     expect(paid.indexOf(false)).to.be.within(100, 150);
   });

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { failure } from '../../../src/core/errors.ts';
 import { nodeId, taskId } from '../../../src/core/ids.ts';
-import { Pipeline } from '../../../src/replica/requests/pipeline.ts';
+import { CommandPipeline } from '../../../src/replica/requests/command-pipeline.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { floorVersion, newestVersion } from '../../../src/state/versions.ts';
@@ -17,7 +17,7 @@ describe('replica: forwarded commands', () => {
     const isTakenAt = (version: number): boolean => {
       const context = contextOf({ applier: { state: new ClusterState({}, version), index: 2 } });
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
-      return new Pipeline(context).takeForwarded(nodeId('n2'), bytes);
+      return new CommandPipeline(context).takeForwarded(nodeId('n2'), bytes);
     };
 
     expect([floorVersion - 1, floorVersion].map(isTakenAt)).to.deep.equal([false, true]);
@@ -33,7 +33,7 @@ describe('replica: forwarded commands', () => {
         refusalOf: () => failure('overloaded', 'no room'),
       });
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
-      return new Pipeline(context).takeForwarded(nodeId('n2'), bytes);
+      return new CommandPipeline(context).takeForwarded(nodeId('n2'), bytes);
     };
 
     expect([1, 2].map(isTakenAt)).to.deep.equal([true, false]);
@@ -45,7 +45,7 @@ describe('replica: forwarded commands', () => {
     const command = { op: 'SetStateVersion', version: newestVersion } as const;
     const bytes = encodeSessionCommand({ session: 1, seq: 1, acked: 0, idempotencyKey: undefined, command });
 
-    expect(new Pipeline(context).takeForwarded(nodeId('n2'), bytes)).to.equal(false);
+    expect(new CommandPipeline(context).takeForwarded(nodeId('n2'), bytes)).to.equal(false);
   });
 
   const tasks = Array.from({ length: 4000 }, () => ({ task: taskId('t'), fence: 2 ** 40 }));
@@ -61,7 +61,7 @@ describe('replica: forwarded commands', () => {
       let index = 2;
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
       context.raft.propose = (_, count?: number) => ({ ok: true, index: (index += count ?? 1), term: 1 });
-      const pipeline = new Pipeline(context);
+      const pipeline = new CommandPipeline(context);
       const forward = (from: string, command: Command, count: number): void => {
         for (let seq = 1; seq <= count; seq++) pipeline.takeForwarded(nodeId(from), encodeSessionCommand(numbered(command, seq)));
       };
@@ -81,7 +81,7 @@ describe('replica: forwarded commands', () => {
     let index = 2;
     Object.defineProperty(context.raft, 'role', { value: 'leader' });
     context.raft.propose = (_, count?: number) => ({ ok: true, index: (index += count ?? 1), term: 1 });
-    const pipeline = new Pipeline(context);
+    const pipeline = new CommandPipeline(context);
     const forward = (from: string, command: Command) => pipeline.takeForwarded(nodeId(from), encodeSessionCommand(numbered(command, 1)));
 
     for (let i = 0; i < 400; i++) forward('n3', { op: 'PutKey', key: 'k', value: '', ifVersion: undefined });
@@ -96,10 +96,10 @@ describe('replica: forwarded commands', () => {
 
   it('a follower holds back what its leader would have no time to decode, and lets small writes pass', () => {
     const frames: Uint8Array[] = [];
-    const follower = new Pipeline(contextOf({ send: (_to, frame) => frames.push(frame) }));
+    const follower = new CommandPipeline(contextOf({ send: (_to, frame) => frames.push(frame) }));
     const context = contextOf({ applier: { state: new ClusterState(), index: 2 } });
     Object.defineProperty(context.raft, 'role', { value: 'leader' });
-    const leader = new Pipeline(context);
+    const leader = new CommandPipeline(context);
 
     for (let seq = 1; seq <= 40; seq++) {
       const command = numbered({ op: 'ReceiveTasks', tasks }, seq);
@@ -126,7 +126,7 @@ describe('replica: forwarded commands', () => {
     const takenOf = (...fields: readonly unknown[]): number => {
       const context = contextOf({ applier: { state: new ClusterState(), index: 2 } });
       Object.defineProperty(context.raft, 'role', { value: 'leader' });
-      const pipeline = new Pipeline(context);
+      const pipeline = new CommandPipeline(context);
       const bytes = pack([1, 1, 0, ...fields]);
       return Array.from({ length: 50 }).filter(() => pipeline.takeForwarded(nodeId('n2'), bytes)).length;
     };

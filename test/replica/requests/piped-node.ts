@@ -3,7 +3,7 @@ import { type Answer, failure } from '../../../src/core/errors.ts';
 import { nodeId, type NodeId } from '../../../src/core/ids.ts';
 import type { Budgets } from '../../../src/intake/budgets.ts';
 import type { ProposeResult, Role } from '../../../src/raft/status.ts';
-import { Pipeline } from '../../../src/replica/requests/pipeline.ts';
+import { CommandPipeline } from '../../../src/replica/requests/command-pipeline.ts';
 import type { Command, SessionCommand } from '../../../src/state/commands.ts';
 import type { CommandResult } from '../../../src/state/results.ts';
 import { Flaw } from '../../../src/state/field.ts';
@@ -41,7 +41,7 @@ export class Node {
   /** Keys that were written, once for each time. */
   readonly written: string[] = [];
   readonly state = new ClusterState();
-  readonly pipeline: Pipeline;
+  readonly pipeline: CommandPipeline;
   readonly budgets: Budgets<NodeId>;
   /** Of the last command that was applied, and of the last one in the log. */
   #index = 0;
@@ -71,7 +71,7 @@ export class Node {
     context.raft.propose = propose;
     context.outbox.frame = (_to, frame) => frame.kind === 'forward' && this.forwarded.push(frame.commands);
     context.time.now = () => this.nowMs + this.aheadMs;
-    this.pipeline = new Pipeline(context);
+    this.pipeline = new CommandPipeline(context);
     this.budgets = context.budgets;
   }
 
@@ -92,7 +92,7 @@ export class Node {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += 100;
       this.pipeline.onTick();
-      this.pipeline.patrol(this.nowMs, this.role !== 'leader');
+      this.pipeline.maintain(this.nowMs, this.role !== 'leader');
       this.turn();
     }
   }

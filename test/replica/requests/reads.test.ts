@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { calmPlan } from '../../../sim/plan/plan.ts';
 import { World } from '../../../sim/world/world.ts';
 import { nodeId } from '../../../src/core/ids.ts';
-import { Questions } from '../../../src/replica/requests/questions.ts';
+import { LeaderQuestions } from '../../../src/replica/requests/leader-questions.ts';
 import { Reads } from '../../../src/replica/requests/reads.ts';
 import type { Question } from '../../../src/wire/questions.ts';
 import { contextOf } from '../support.ts';
@@ -116,12 +116,12 @@ describe('node: questions to the leader', () => {
   const question: Question = { kind: 'transfer', from: nodeId('n1'), to: nodeId('n2') };
 
   it('are asked again by age and with growing pauses', () => {
-    const questions = new Questions(contextOf({ electionTimeoutMs: 1000 }), first);
+    const questions = new LeaderQuestions(contextOf({ electionTimeoutMs: 1000 }), first);
     questions.ask(question, () => {}, 10_000);
     const asked: number[] = [];
 
     for (let nowMs = 0; nowMs < 8000; nowMs += 100) {
-      questions.patrol(nowMs);
+      questions.maintain(nowMs);
       if (questions.takeUnsent(nowMs).length > 0) asked.push(nowMs);
     }
 

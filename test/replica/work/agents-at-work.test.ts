@@ -48,7 +48,7 @@ function leading(log: WorkLog) {
         log.later(100);
         parts.liveness.listen(nowMs);
         for (const id of alive) this.beat(id);
-        dispatch.patrol(log.state, log.ts, nowMs, propose);
+        dispatch.maintain(log.state, log.ts, nowMs, propose);
       }
     },
   };

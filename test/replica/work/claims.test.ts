@@ -121,7 +121,7 @@ class Leader {
       this.#liveness.listen(this.nowMs);
       this.#liveness.beat(a1, this.generation, { atMs: this.nowMs });
       if (!isNodeSlow) this.#claims.onTick();
-      this.#dispatch.patrol(this.log.state, this.log.ts, this.nowMs, (command) => this.log.index + this.#proposed.push(command));
+      this.#dispatch.maintain(this.log.state, this.log.ts, this.nowMs, (command) => this.log.index + this.#proposed.push(command));
       this.turn();
     }
   }

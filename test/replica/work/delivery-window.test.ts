@@ -29,7 +29,7 @@ function idleFleet(ahead: number | undefined) {
   };
   const confirm = () =>
     dispatch.onProposed([{ index: log.index + 1, ts: log.ts, commands: [{ op: 'ReceiveTasks', tasks: held() }] }], log.state, 0);
-  const heldAfterPatrol = (nowMs: number) => (dispatch.patrol(log.state, log.ts, nowMs, () => log.index + 1), heldAfterTurn(nowMs));
+  const heldAfterPatrol = (nowMs: number) => (dispatch.maintain(log.state, log.ts, nowMs, () => log.index + 1), heldAfterTurn(nowMs));
   return { heldAfterTurn, heldAfterPatrol, confirm };
 }
 

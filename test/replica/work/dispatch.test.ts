@@ -25,9 +25,9 @@ function leader() {
     listen: (fromMs: number, untilMs: number): void => {
       for (let nowMs = fromMs + tickMs; nowMs <= untilMs; nowMs += tickMs) liveness.listen(nowMs);
     },
-    patrol: (nowMs: number): readonly Command[] => {
+    maintain: (nowMs: number): readonly Command[] => {
       const proposed: Command[] = [];
-      dispatch.patrol(log.state, log.ts, nowMs, (command) => proposed.push(command));
+      dispatch.maintain(log.state, log.ts, nowMs, (command) => proposed.push(command));
       return proposed;
     },
   };
@@ -35,20 +35,20 @@ function leader() {
 
 describe('node: what the leader proposes of agents', () => {
   it('gives an agent up after its time to live of silence, once', () => {
-    const { generation, listen, patrol } = leader();
+    const { generation, listen, maintain } = leader();
 
     listen(0, ttlMs - tickMs);
-    const early = patrol(ttlMs - tickMs);
+    const early = maintain(ttlMs - tickMs);
     listen(ttlMs - tickMs, ttlMs);
-    const late = patrol(ttlMs);
+    const late = maintain(ttlMs);
 
     expect(early).to.deep.equal([]);
     expect(late).to.deep.equal([{ op: 'AgentsDown', agents: [{ agent: a1, generation }] }]);
-    expect(patrol(ttlMs + tickMs)).to.deep.equal([]);
+    expect(maintain(ttlMs + tickMs)).to.deep.equal([]);
   });
 
   it('examines a silent agent only now and then while it is slow and waits longer for it', () => {
-    const { liveness, listen, patrol } = leader();
+    const { liveness, listen, maintain } = leader();
     for (let i = 0; i < 8; i++) liveness.onLoopDelay(1000);
     let examined = 0;
     const accuse = liveness.accuse.bind(liveness);
@@ -59,7 +59,7 @@ describe('node: what the leader proposes of agents', () => {
 
     for (let nowMs = tickMs; nowMs < 2 * ttlMs; nowMs += tickMs) {
       listen(nowMs - tickMs, nowMs);
-      expect(patrol(nowMs)).to.deep.equal([]);
+      expect(maintain(nowMs)).to.deep.equal([]);
     }
 
     expect(examined).to.equal(2);
@@ -76,7 +76,7 @@ describe('node: what the leader proposes of agents', () => {
     for (let nowMs = tickMs; nowMs <= ttlMs + 5 * tickMs; nowMs += tickMs) {
       let count = 0;
       liveness.listen(nowMs);
-      dispatch.patrol(log.state, log.ts, nowMs, (command) => {
+      dispatch.maintain(log.state, log.ts, nowMs, (command) => {
         count += command.op === 'AgentsDown' ? command.agents.length : 0;
         return log.index;
       });
@@ -103,7 +103,7 @@ describe('node: what the leader proposes of agents', () => {
 
     for (let nowMs = tickMs; nowMs <= ttlMs + 3 * tickMs; nowMs += tickMs) {
       liveness.listen(nowMs);
-      dispatch.patrol(log.state, log.ts, nowMs, (command) => {
+      dispatch.maintain(log.state, log.ts, nowMs, (command) => {
         if (command.op === 'AgentsDown') given.push(command.agents.length);
         return log.index;
       });
@@ -124,7 +124,7 @@ describe('node: what the leader proposes of agents', () => {
 
     for (let nowMs = tickMs; leases.length === 0; nowMs += tickMs) {
       liveness.listen(nowMs);
-      dispatch.patrol(log.state, log.ts, nowMs, (command) => {
+      dispatch.maintain(log.state, log.ts, nowMs, (command) => {
         if (command.op === 'AgentsDown' && nowMs < 2 * ttlMs) agents.push(command.agents.length);
         if (command.op === 'ExpireLeases') leases.push(command.leases.length);
         return log.index;
@@ -135,16 +135,16 @@ describe('node: what the leader proposes of agents', () => {
   });
 
   it('marks no agent down when it was itself stopped for longer than that, and hears them again', () => {
-    const { generation, liveness, listen, patrol } = leader();
+    const { generation, liveness, listen, maintain } = leader();
     listen(0, 1000);
 
     liveness.listen(10 * ttlMs);
-    const resumed = patrol(10 * ttlMs);
+    const resumed = maintain(10 * ttlMs);
     liveness.beat(a1, generation, { atMs: 10 * ttlMs + 100 });
     listen(10 * ttlMs, 11 * ttlMs);
 
     expect(resumed).to.deep.equal([]);
-    expect(patrol(11 * ttlMs)).to.deep.equal([]);
+    expect(maintain(11 * ttlMs)).to.deep.equal([]);
   });
 });
 
@@ -215,7 +215,7 @@ describe('node: what the leader forgets of agents', () => {
       }
       dispatch.onApplied(log.events.splice(0), log.state, nowMs);
       liveness.listen(nowMs);
-      dispatch.patrol(log.state, log.ts, nowMs, (command) => {
+      dispatch.maintain(log.state, log.ts, nowMs, (command) => {
         proposed.push(command.op);
         log.must(command);
         return log.index;
@@ -375,7 +375,7 @@ describe('node: leases at the leader', () => {
     const proposed: Command[] = [];
 
     const before = renew(10_000);
-    dispatch.patrol(log.state, log.ts, 21_000, (command) => (command.op === 'ExpireLeases' ? proposed.push(command) : undefined));
+    dispatch.maintain(log.state, log.ts, 21_000, (command) => (command.op === 'ExpireLeases' ? proposed.push(command) : undefined));
     const after = renew(21_000);
 
     expect(before?.kind).to.equal('taskBeat');
@@ -392,7 +392,7 @@ describe('node: leases at the leader', () => {
     dispatch.begin(log.state, 0);
     const ended = (nowMs: number): number => {
       let count = 0;
-      dispatch.patrol(log.state, log.ts, nowMs, ({ op }) => (op === 'ExpireLeases' ? ++count : undefined));
+      dispatch.maintain(log.state, log.ts, nowMs, ({ op }) => (op === 'ExpireLeases' ? ++count : undefined));
       return count;
     };
 
@@ -416,7 +416,7 @@ describe('node: leases at the leader', () => {
     for (let nowMs = tickMs; nowMs <= 2 * ttlMs; nowMs += tickMs) {
       liveness.listen(nowMs);
       if (nowMs === ttlMs / 2) dispatch.onProposed([{ index: log.index + 1, ts: log.ts, commands: [received] }], log.state, nowMs);
-      dispatch.patrol(log.state, log.ts, nowMs, ({ op }) => (op === 'AgentsDown' ? downMs.push(nowMs) : undefined));
+      dispatch.maintain(log.state, log.ts, nowMs, ({ op }) => (op === 'AgentsDown' ? downMs.push(nowMs) : undefined));
     }
 
     expect(downMs).to.deep.equal([1.5 * ttlMs]);
@@ -431,10 +431,10 @@ describe('node: leases at the leader', () => {
     const proposed: Command[] = [];
     dispatch.begin(log.state, 0);
 
-    dispatch.patrol(log.state, log.ts, 100, (command) => proposed.push(command));
+    dispatch.maintain(log.state, log.ts, 100, (command) => proposed.push(command));
     log.must({ op: 'ReceiveTasks', tasks: [{ task: t1, fence }] });
     for (const command of proposed) log.must(command);
-    dispatch.patrol(log.state, log.ts, 11_000, (command) => proposed.push(command));
+    dispatch.maintain(log.state, log.ts, 11_000, (command) => proposed.push(command));
 
     expect(proposed.map(({ op }) => op)).to.deep.equal(['RequeueTasks', 'ExpireLeases']);
   });
@@ -468,7 +468,7 @@ describe('node: leases at the leader', () => {
 
     dispatch.begin(log.state, 0);
     dispatch.answer({ kind: 'taskBeat', task: t2, fence: known, progress: undefined }, n1, 1, log.state, 0, () => {});
-    for (const nowMs of [100, 200]) dispatch.patrol(log.state, log.ts, nowMs, (command) => proposed.push(command));
+    for (const nowMs of [100, 200]) dispatch.maintain(log.state, log.ts, nowMs, (command) => proposed.push(command));
 
     expect(proposed).to.deep.equal([{ op: 'RequeueTasks', tasks: [{ task: t3, fence: unknown, wasSent: false }] }]);
   });

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { agentId, nodeId } from '../../../src/core/ids.ts';
-import { Links } from '../../../src/replica/links.ts';
+import { HeardPeers } from '../../../src/replica/heard-peers.ts';
 import { heartbeatSign, Liveness } from '../../../src/replica/work/liveness.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
 
@@ -69,7 +69,7 @@ describe('node: when agents were last heard', () => {
   });
 
   it("believes that an agent's heartbeats have moved, unless a node says so that has just been frozen", () => {
-    const links = new Links(n1, 500, 0);
+    const links = new HeardPeers(n1, 500, 0);
     const liveness = new Liveness(n1, 0, links.wasWaking);
     const nodeAfterReport = (atMs: number): unknown => {
       liveness.beat(agent.id, 2, heartbeatSign(n2, atMs));

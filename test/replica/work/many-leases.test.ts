@@ -7,7 +7,7 @@ import { dispatchParts } from '../support.ts';
 const count = 9000;
 
 /** An agent holds all tasks. Returns how many leases each call, which is a patrol after their end, proposes to end. */
-function overdue(soft: boolean): { readonly log: Log; readonly patrol: () => number } {
+function overdue(soft: boolean): { readonly log: Log; readonly maintain: () => number } {
   const log = new Log();
   const agent = agentId('w');
   log.must(registration({ agent, concurrency: count, soft, ttlMs: 300_000 }));
@@ -17,23 +17,23 @@ function overdue(soft: boolean): { readonly log: Log; readonly patrol: () => num
   }
   const dispatch = new Dispatch(dispatchParts());
   dispatch.begin(log.state, 0);
-  const patrol = (): number => {
+  const maintain = (): number => {
     let ended = 0;
-    dispatch.patrol(log.state, log.ts, 1000, (command) => (ended += command.op === 'ExpireLeases' ? command.leases.length : 0));
+    dispatch.maintain(log.state, log.ts, 1000, (command) => (ended += command.op === 'ExpireLeases' ? command.leases.length : 0));
     return ended;
   };
-  return { log, patrol };
+  return { log, maintain };
 }
 
 describe('leader: very many leases that have run out @slow', () => {
   it('end in several patrols', () => {
-    const { patrol } = overdue(false);
-    expect([patrol(), patrol()]).to.deep.equal([8192, count - 8192]);
+    const { maintain } = overdue(false);
+    expect([maintain(), maintain()]).to.deep.equal([8192, count - 8192]);
   });
 
   it('are examined in parts if they are soft, and the last one has its turn', () => {
-    const { log, patrol } = overdue(true);
+    const { log, maintain } = overdue(true);
     log.must({ op: 'CancelTask', task: taskId(`t${count - 1}`) });
-    expect([patrol(), patrol()]).to.deep.equal([0, 1]);
+    expect([maintain(), maintain()]).to.deep.equal([0, 1]);
   });
 });

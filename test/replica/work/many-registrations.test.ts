@@ -20,12 +20,12 @@ describe('leader: registrations that were replaced @slow', () => {
     const up = { kind: 'agent', index: 1, ts: 0, agent: a1, state: 'up', reason: 'replaced' } as const;
     for (let generation = 2; generation < 200_000; generation++) dispatch.onApplied([{ ...up, generation }], log.state, 500);
     const proposed: string[] = [];
-    const patrol = (nowMs: number): void => dispatch.patrol(log.state, log.ts, nowMs, ({ op }) => proposed.push(op));
-    patrol(0);
+    const maintain = (nowMs: number): void => dispatch.maintain(log.state, log.ts, nowMs, ({ op }) => proposed.push(op));
+    maintain(0);
     expect(heapBytes() - before).to.be.below(4_000_000);
     expect(proposed).to.deep.equal([]);
     for (let nowMs = 100; nowMs <= 1000; nowMs += 100) parts.liveness.listen(nowMs);
-    patrol(1000);
+    maintain(1000);
     expect(proposed).to.deep.equal(['AgentsDown']);
   });
 });

@@ -14,7 +14,7 @@ function statesAfter(gapsMs: readonly number[], countPauses = false): readonly u
   return gapsMs.map((ms) => {
     log.ts += ms;
     // The monotonic clock of a suspended machine stands still.
-    dispatch.patrol(log.state, log.ts, 0, (command) => void log.must(command));
+    dispatch.maintain(log.state, log.ts, 0, (command) => void log.must(command));
     return log.stateOf('t');
   });
 }

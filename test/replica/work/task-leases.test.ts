@@ -17,10 +17,10 @@ function leaderWith(taskState: 'assigned' | 'running', accused: readonly AgentId
   leases.begin(log.state, 0);
   return {
     receive: (nowMs: number) => leases.onReceived({ op: 'ReceiveTasks', tasks: [holding] }, log.state, nowMs),
-    patrolInVain: (nowMs: number) => leases.patrol(log.state, log.ts, nowMs, () => undefined),
-    patrol(nowMs: number): readonly string[] {
+    patrolInVain: (nowMs: number) => leases.maintain(log.state, log.ts, nowMs, () => undefined),
+    maintain(nowMs: number): readonly string[] {
       const proposed: string[] = [];
-      leases.patrol(log.state, log.ts, nowMs, ({ op }) => proposed.push(op));
+      leases.maintain(log.state, log.ts, nowMs, ({ op }) => proposed.push(op));
       return proposed;
     },
     renew(nowMs: number): string {
@@ -37,7 +37,7 @@ describe('replica: the phases of a lease', () => {
   it('requeues an undelivered task once, and expires it once if that had no effect', () => {
     const leader = leaderWith('assigned');
 
-    const proposed = [1, 2, endMs, endMs + 1].map((nowMs) => leader.patrol(nowMs));
+    const proposed = [1, 2, endMs, endMs + 1].map((nowMs) => leader.maintain(nowMs));
 
     expect(proposed).to.deep.equal([['RequeueTasks'], [], ['ExpireLeases'], []]);
   });
@@ -46,10 +46,10 @@ describe('replica: the phases of a lease', () => {
     const liveness = new Liveness(nodeId('n1'), 0);
     const leader = leaderWith('running', [], dispatchParts({ liveness }));
 
-    const onWaking = leader.patrol(60_000);
+    const onWaking = leader.maintain(60_000);
     for (let nowMs = 60_000; nowMs <= 60_000 + endMs; nowMs += 100) liveness.listen(nowMs);
 
-    expect([onWaking, leader.patrol(60_000 + endMs)]).to.deep.equal([[], ['ExpireLeases']]);
+    expect([onWaking, leader.maintain(60_000 + endMs)]).to.deep.equal([[], ['ExpireLeases']]);
   });
 
   it('leaves a received task with its agent, for a full lease from then', () => {
@@ -57,12 +57,12 @@ describe('replica: the phases of a lease', () => {
 
     leader.receive(500);
 
-    expect([leader.patrol(endMs + 499), leader.patrol(endMs + 500)]).to.deep.equal([[], ['ExpireLeases']]);
+    expect([leader.maintain(endMs + 499), leader.maintain(endMs + 500)]).to.deep.equal([[], ['ExpireLeases']]);
   });
 
   it('lets nothing revive a lease whose expiry is proposed', () => {
     const leader = leaderWith('running');
-    leader.patrol(endMs);
+    leader.maintain(endMs);
 
     leader.receive(endMs);
 

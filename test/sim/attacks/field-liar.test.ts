@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { memberNotary } from '../../../src/byzantine/certificates/member-notary.ts';
+import { memberCrypto } from '../../../src/byzantine/certificates/member-crypto.ts';
 import { decodeVoteFrame } from '../../../src/byzantine/channel/frame.ts';
 import { unpackRecords } from '../../../src/byzantine/channel/records.ts';
 import { defined } from '../../../src/core/assert.ts';
@@ -43,7 +43,7 @@ function ballotIn(bytes: Uint8Array) {
 }
 
 describe('simulator: the liar by fields', () => {
-  const notary = memberNotary(simulatedHashes, simulatedVerify, configuration);
+  const voteCrypto = memberCrypto(simulatedHashes, simulatedVerify, configuration);
 
   it('reads every kind of frame', () => {
     const kinds = [
@@ -141,8 +141,8 @@ describe('simulator: the liar by fields', () => {
 
     expect([...new Set([...liesIn('replica.heads.heads.index', 4)].map(isValid))]).to.deep.equal([true]);
     expect([...new Set([...liesIn('replica.heads.heads.node', 4)].map(isValid))]).to.deep.equal([false]);
-    expect([...new Set(ballots('choices').map((frame) => notary.isBallotSigned(ballotIn(frame))))]).to.deep.equal([true]);
-    expect([...new Set(ballots('voter').map((frame) => notary.isBallotSigned(ballotIn(frame))))]).to.deep.equal([false]);
+    expect([...new Set(ballots('choices').map((frame) => voteCrypto.isBallotSigned(ballotIn(frame))))]).to.deep.equal([true]);
+    expect([...new Set(ballots('voter').map((frame) => voteCrypto.isBallotSigned(ballotIn(frame))))]).to.deep.equal([false]);
     for (const frame of ballots('choices')) expect([...macKeyOf(frame)]).to.deep.equal([...macKey]);
   });
 
@@ -151,7 +151,7 @@ describe('simulator: the liar by fields', () => {
 
     expect([...macKeyOf(forged)]).to.deep.equal([...macKey]);
     expect(ballotIn(forged).ballot).to.deep.equal(ballotIn(ballotFrame).ballot);
-    expect([ballotFrame, forged].map((frame) => notary.isBallotSigned(ballotIn(frame)))).to.deep.equal([true, false]);
+    expect([ballotFrame, forged].map((frame) => voteCrypto.isBallotSigned(ballotIn(frame)))).to.deep.equal([true, false]);
   });
 
   // Rosters travel over HTTP, so no simulated world has them.

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { simulate, type SimulateOptions, type Simulation } from '../../../sim/testing/index.ts';
 import { FatalTaskError, type TaskContext } from '../../../src/client/index.ts';
-import { maxVotesInAgreement } from '../../../src/voting/from-log.ts';
+import { maxVotesInAgreement } from '../../../src/voting/logged-proposals.ts';
 import { errorOf, failureOf, small } from './support.ts';
 
 const four: SimulateOptions = { ...small, nodes: 4 };

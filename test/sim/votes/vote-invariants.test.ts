@@ -4,25 +4,25 @@ import { voteInvariants } from '../../../sim/votes/invariants/all.ts';
 import type { VoteInvariant } from '../../../sim/votes/invariants/invariant.ts';
 import { OwnEpoch } from '../../../sim/votes/invariants/members.ts';
 import { Violation } from '../../../sim/violation.ts';
-import { emptyMemory, type Memory } from '../../../src/byzantine/ready.ts';
+import { emptyVoteState, type DurableVoteState } from '../../../src/byzantine/ready.ts';
 import { inView, type Statement } from '../../../src/byzantine/agreement/statement.ts';
 import { split, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { maxWitnesses } from '../../../src/byzantine/agreement/witnesses.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Electorate } from '../../support/votes/electorate.ts';
-import { motion, Signing, statement, x, y } from '../../support/votes/byzantine.ts';
+import { proposalFacts, Signing, statement, x, y } from '../../support/votes/byzantine.ts';
 
 const sign = new Signing();
 const electorate = new Electorate(4);
 const none = undefined;
-const memory = (fields: Partial<Statement>, more: Partial<Memory> = {}): Memory => ({
-  ...emptyMemory(1),
+const memory = (fields: Partial<Statement>, more: Partial<DurableVoteState> = {}): DurableVoteState => ({
+  ...emptyVoteState(1),
   statement: statement(fields),
   ...more,
 });
 const witness = (choice: number, voters = [0, 1, 2]): Witness => ({
-  proposal: motion.proposal,
-  value: sign.valueOf(motion.proposal, Uint8Array.of(choice)),
+  proposal: proposalFacts.proposal,
+  value: sign.valueOf(proposalFacts.proposal, Uint8Array.of(choice)),
   outcome: Uint8Array.of(choice),
   ballots: voters.map((voter) => sign.by(voter, choice)),
   expiries: [],
@@ -32,7 +32,7 @@ const splitBy = (...choices: number[]): Witness => ({
   ballots: choices.map((choice, voter) => sign.by(voter, choice)),
 });
 const saves =
-  (...memories: readonly Memory[]) =>
+  (...memories: readonly DurableVoteState[]) =>
   (invariant: VoteInvariant) => {
     for (const [i, after] of memories.entries()) invariant.onSaved?.(0, memories[i - 1], after);
   };
@@ -45,7 +45,7 @@ const says = (revision: number) => (invariant: VoteInvariant) =>
     expiries: Uint8Array.of(0),
     asks: false,
   });
-const expires = (...items: number[]) => sign.expiryBy(0, { ...motion, items: 2 }, ...items);
+const expires = (...items: number[]) => sign.expiryBy(0, { ...proposalFacts, items: 2 }, ...items);
 const voted = statement({ current: [x, none, none, none] });
 
 /** The voters vote for `x` in all phases of view 0. Then member 2 votes for `value` in view 1. */
@@ -137,9 +137,21 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
   'fair-evidence': [
     {
       good: (it) =>
-        it.onEvidence?.(0, { kind: 'double_ballot', proposal: motion.proposal, member: 3, first: sign.by(3, 0), second: sign.by(3, 1) }),
+        it.onEvidence?.(0, {
+          kind: 'double_ballot',
+          proposal: proposalFacts.proposal,
+          member: 3,
+          first: sign.by(3, 0),
+          second: sign.by(3, 1),
+        }),
       bad: (it) =>
-        it.onEvidence?.(0, { kind: 'double_ballot', proposal: motion.proposal, member: 1, first: sign.by(1, 0), second: sign.by(1, 1) }),
+        it.onEvidence?.(0, {
+          kind: 'double_ballot',
+          proposal: proposalFacts.proposal,
+          member: 1,
+          first: sign.by(1, 0),
+          second: sign.by(1, 1),
+        }),
     },
   ],
   'decides-in-time': [
@@ -174,7 +186,7 @@ const stories: Readonly<Record<string, readonly Story[]>> = {
 
 const fresh = (name: string): VoteInvariant => {
   const trust = { hashes: nodeHashes, verify: verifySignature, configuration: electorate.configuration };
-  const all = [...voteInvariants({ motion, notary: sign, liars: new Set([3]) }, new Agreement()), new SoundCertificate(trust)];
+  const all = [...voteInvariants({ proposalFacts, voteCrypto: sign, liars: new Set([3]) }, new Agreement()), new SoundCertificate(trust)];
   const found = all.find((invariant) => invariant.name === name);
   if (found === undefined) throw new Error(`there is no invariant ${name}`);
   return found;
@@ -209,7 +221,7 @@ describe('simulator: invariants of Byzantine votes', () => {
   });
 
   it('each has a story', () => {
-    const names = voteInvariants({ motion, notary: sign, liars: new Set() }, new Agreement()).map(({ name }) => name);
+    const names = voteInvariants({ proposalFacts, voteCrypto: sign, liars: new Set() }, new Agreement()).map(({ name }) => name);
 
     expect(Object.keys(stories)).to.have.members([...names, 'sound-certificate']);
   });

@@ -1,6 +1,6 @@
 import { promiseHooks } from 'node:v8';
 import { ClientConnection, type StreamService } from '../../../src/api/stream/connection.ts';
-import { type StreamRoom, streamRoom } from '../../../src/intake/stream-room.ts';
+import { type StreamLimits, streamLimitsOf } from '../../../src/intake/stream-limits.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import type { Surroundings } from '../../../src/client/surroundings.ts';
 import type { ClientOptions } from '../../../src/client/types.ts';
@@ -8,10 +8,10 @@ import type { Timers } from '../../../src/core/clock.ts';
 import { failure, type FailureCode, QuorateError } from '../../../src/core/errors.ts';
 import { type AgentId, nodeId } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
-import { CellBook } from '../../../src/node/members/cell-book.ts';
+import { CellDirectory } from '../../../src/node/members/cell-directory.ts';
 import type { BeatCommand, Interruption, NodeStatus } from '../../../src/node/service.ts';
 import { waitUntil } from '../../../src/node/waits.ts';
-import { LockDesk } from '../../../src/node/work/lock-desk.ts';
+import { LockServer } from '../../../src/node/work/lock-server.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
 import { handedLength, textsOf } from '../../../src/tasks/handed-texts.ts';
 import { claimed, type HandedTask, type ClaimRequest } from '../../../src/replica/work/claims.ts';
@@ -39,14 +39,14 @@ export class MemoryNode {
   /** Knows no leader, and so no new events. */
   isCutOff = false;
   readonly sockets: VirtualSocket[] = [];
-  readonly room: StreamRoom;
+  readonly room: StreamLimits;
   /** Names of the commands that reached it. */
   readonly asked: string[] = [];
   /** The commands themselves, with batches as they came. */
   readonly written: Command[] = [];
 
   constructor(url: string, timers: Timers) {
-    this.room = streamRoom(timers, 16 * 2 ** 20);
+    this.room = streamLimitsOf(timers, 16 * 2 ** 20);
     this.url = url;
   }
 
@@ -222,7 +222,7 @@ export class MemoryCluster implements Surroundings {
     };
     const cell = { number: this.cells.findIndex((urls) => urls.includes(node.url)), of: this.cells.length };
     return {
-      ...(cell.of > 0 && { cells: Object.assign(new CellBook(cell, () => []), { map: () => ({ ...cell, endpoints: this.cells }) }) }),
+      ...(cell.of > 0 && { cells: Object.assign(new CellDirectory(cell, () => []), { map: () => ({ ...cell, endpoints: this.cells }) }) }),
       get leader() {
         return node.isCutOff ? undefined : nodeId('n1');
       },
@@ -250,7 +250,7 @@ export class MemoryCluster implements Surroundings {
         this.after(this.#logFreeMs - this.now(), answer);
       },
       touch: () => Promise.reject(new Error('no key expires here')),
-      locks: new LockDesk(
+      locks: new LockServer(
         {
           state: this.state,
           requests: {

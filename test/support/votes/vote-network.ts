@@ -10,7 +10,7 @@ import type { NodeId } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
 import { Budgets } from '../../../src/intake/budgets.ts';
 import { VoteEpochs } from '../../../src/voting/vote-epochs.ts';
-import type { Voting } from '../../../src/voting/votes.ts';
+import type { Voting } from '../../../src/voting/voting.ts';
 import type { VoteChange, VoteRecord } from '../../../src/storage/store.ts';
 import { Electorate } from './electorate.ts';
 import { newcomers } from './changes.ts';
