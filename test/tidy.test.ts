@@ -305,7 +305,7 @@ describe('tidiness', () => {
       (file) =>
         /^(src\/(core|raft|byzantine|gossip|registry|detector|partition|intake|tasks|placement|state|voting|wire|replica|history)|sim(?!\/(admin|clients|testing)))\//.test(
           file,
-        ) && !/^src\/core\/(dates|system-time)\.ts$/.test(file),
+        ) && !/^src\/core\/(time|system-time)\.ts$/.test(file),
     );
     const found = pure.filter((file) =>
       /\b(async|await|setTimeout|setInterval|setImmediate|Math\.random|Date\.now|new Date|performance\.now)\b/.test(withoutComments(file)),

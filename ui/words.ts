@@ -1,4 +1,4 @@
-import { nounFor, secondsText } from '../src/core/words.ts';
+import { nounFor, secondsText } from '../src/core/text.ts';
 
 const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
 /** Never rounds an amount to 0. */

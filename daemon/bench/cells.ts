@@ -6,17 +6,17 @@ import { promisify } from 'node:util';
 import * as z from 'zod';
 import { cellsFrom, drawnId } from '../../src/core/cell.ts';
 import { messageOf } from '../../src/core/errors.ts';
-import { counted } from '../../src/core/words.ts';
+import { counted } from '../../src/core/text.ts';
 import { createClient } from '../../src/index.ts';
 import { CliError, exitCodes, interrupted, usageError } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
+import { median } from '../cli/median.ts';
 import type { Figure } from './figure.ts';
 import { measure } from './kv.ts';
 import type { Target } from './loads.ts';
-import { median } from '../cli/median.ts';
 import { type ClusterBench, type OwnCluster, withOwnCluster } from './measuring.ts';
-import { quorateTarget } from './quorate-target.ts';
 import { announce } from './progress.ts';
+import { quorateTarget } from './quorate-target.ts';
 
 export interface CellsBench extends Omit<ClusterBench, 'nodes'> {
   readonly cells: number;

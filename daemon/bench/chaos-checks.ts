@@ -2,11 +2,11 @@ import * as z from 'zod';
 import { statusAnswer } from '../../src/contract/answers/status.ts';
 import { pageWith, pickFields } from '../../src/contract/lenient.ts';
 import { inspectSnapshot } from '../../src/index.ts';
+import { historySchema, type SplitAnswer } from '../cli/answers/partition.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
 import { taskSchema } from '../cli/answers/tasks.ts';
 import { interrupted } from '../cli/errors.ts';
 import { everyItem, CliHttp, pause } from '../cli/http.ts';
-import { historySchema, type SplitAnswer } from '../cli/answers/partition.ts';
 import type { ChaosLoad } from './chaos-load.ts';
 import { lostWrites } from './writers.ts';
 

@@ -1,4 +1,4 @@
-import { anySignal } from '../../src/core/any-signal.ts';
+import { anySignal } from '../../src/core/abort-signals.ts';
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../src/index.ts';
 import { defaultTtlMs } from '../../src/state/bounds.ts';
 import { CliError, exitCodes, interrupted } from '../cli/errors.ts';

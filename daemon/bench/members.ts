@@ -12,8 +12,8 @@ import { CliError, exitCodes } from '../cli/errors.ts';
 import { CliHttp, pause } from '../cli/http.ts';
 import { freeRange } from '../node/addresses.ts';
 import { Loops } from './loops.ts';
-import { lostWrites, Writers } from './writers.ts';
 import { announce } from './progress.ts';
+import { lostWrites, Writers } from './writers.ts';
 
 export interface MembersBench {
   readonly executable: string;

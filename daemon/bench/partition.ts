@@ -5,12 +5,12 @@ import { Worker } from 'node:worker_threads';
 import * as z from 'zod';
 import { statusAnswer } from '../../src/contract/answers/status.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
+import { historySchema, type SplitAnswer } from '../cli/answers/partition.ts';
 import { statusSchema } from '../cli/answers/status.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { CliHttp, pause } from '../cli/http.ts';
 import { DevCluster } from '../dev/dev-cluster.ts';
 import { freeRange } from '../node/addresses.ts';
-import { historySchema, type SplitAnswer } from '../cli/answers/partition.ts';
 import { type LoadFigures, type LoadSize, PartitionLoad } from './partition-load.ts';
 import { announce } from './progress.ts';
 

@@ -1,13 +1,13 @@
 import { setMaxListeners } from 'node:events';
-import { anySignal } from '../../src/core/any-signal.ts';
+import { anySignal } from '../../src/core/abort-signals.ts';
 import { createClient, type QuorateClient } from '../../src/index.ts';
 import { CliError, exitCodes, interrupted } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
 import { DevCluster } from '../dev/dev-cluster.ts';
 import { ChaosChecks } from './chaos-checks.ts';
 import { type ClusterBench, type ClusterFigures, Latencies, type LatencyFigures, warmUpCalls, withOwnCluster } from './measuring.ts';
-import { type SessionCall, SessionLoad } from './session-load.ts';
 import { announce } from './progress.ts';
+import { type SessionCall, SessionLoad } from './session-load.ts';
 
 export interface SessionBench extends ClusterBench {
   readonly outstanding: readonly number[];

@@ -9,8 +9,8 @@ import { CliHttp, pause } from '../cli/http.ts';
 import { freeRange } from '../node/addresses.ts';
 import { initCluster } from '../node/genesis.ts';
 import { exitOf, inParallel } from './loops.ts';
-import { type LinkSpeed, SlowLink } from './slow-link.ts';
 import { announce } from './progress.ts';
+import { type LinkSpeed, SlowLink } from './slow-link.ts';
 
 export interface SnapshotBenchFlags {
   readonly megabytes: number;

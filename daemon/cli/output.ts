@@ -2,9 +2,9 @@ import { randomInt } from 'node:crypto';
 import { styleText } from 'node:util';
 import Table from 'cli-table3';
 import { isObject } from '../../src/core/object-of.ts';
-import type { Format } from './settings.ts';
-import { escapeUnseen } from '../../src/core/unseen.ts';
+import { escapeUnseen } from '../../src/core/text.ts';
 import type { Context } from './context.ts';
+import type { Format } from './settings.ts';
 import { quoted } from './suggestions.ts';
 
 type Colors = Readonly<Record<'bold' | 'dim' | 'red' | 'green' | 'yellow', (text: string) => string>>;

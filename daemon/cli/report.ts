@@ -3,7 +3,6 @@ import * as z from 'zod';
 import { messageOf } from '../../src/core/errors.ts';
 import type { Context } from './context.ts';
 import { CliError, CommandExit, type ExitCode, exitCodes } from './errors.ts';
-import { meantBy } from './meant-command.ts';
 import { visible } from './output.ts';
 
 /** Prints a failure as one line, `quorate: <command>: <reason> — <next step>`, and returns its exit code. */
@@ -75,4 +74,29 @@ function commandPath(program: Command, args: readonly string[]): string {
     at = next;
   }
   return path.join(' ');
+}
+
+/** Words that people take for commands, and the commands that do what they want. */
+const commandsFor: ReadonlyMap<string, readonly string[]> = new Map([
+  ['leader', ['status', 'explain leader']],
+  ['nodes', ['status', 'member list']],
+  ['health', ['status', 'doctor']],
+  ['registry', ['agent query', 'agent list']],
+  ['simulate', ['sim run']],
+  ['simulator', ['sim run']],
+  ['split', ['dev partition', 'partition status']],
+  ['stop', ['down', 'dev down']],
+  ['get', ['kv get', 'task get']],
+]);
+
+const maxNamed = 4;
+
+/**
+ * Names the commands that an unknown first word stands for: by its meaning, or because it is a verb of other commands.
+ * Undefined if there are none. The command with the most similar letters may do something else entirely.
+ */
+function meantBy(word: string, program: Command): string | undefined {
+  const withVerb = program.commands.filter((noun) => noun.commands.some((verb) => verb.name() === word));
+  const meant = (commandsFor.get(word) ?? withVerb.map((noun) => `${noun.name()} ${word}`)).slice(0, maxNamed);
+  return meant.length === 0 ? undefined : `did you mean ${meant.map((command) => `\`quorate ${command}\``).join(' or ')}?`;
 }

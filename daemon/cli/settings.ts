@@ -1,8 +1,8 @@
 import { endpointOf } from '../../src/client/link/endpoints.ts';
 import type { VoterMemory } from '../../src/client/link/voter-list.ts';
 import type { ClientOptions, ClientTls } from '../../src/client/types.ts';
-import { editDistance, nearest } from '../../src/core/edit-distance.ts';
 import type { Environment } from '../../src/core/environment.ts';
+import { editDistance, nearest } from '../../src/core/text.ts';
 import { choiceIn, durationMs } from './arguments.ts';
 import { usageError } from './errors.ts';
 

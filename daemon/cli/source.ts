@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { agentAnswer } from '../../src/contract/answers/agents.ts';
-import { pageWith, pickFields } from '../../src/contract/lenient.ts';
-import { mayBeSame } from '../../src/contract/coding/repository.ts';
-import { baseStep, claimsType, sourceHeader, type TaskSource } from '../../src/core/source.ts';
 import { Git, noGitPlace } from '../../src/coding/git/git.ts';
 import { sourceAt } from '../../src/coding/git/source.ts';
+import { agentAnswer } from '../../src/contract/answers/agents.ts';
+import { mayBeSame } from '../../src/contract/coding/repository.ts';
+import { pageWith, pickFields } from '../../src/contract/lenient.ts';
+import { baseStep, claimsType, sourceHeader, type TaskSource } from '../../src/core/source.ts';
 import { type BatchAnswer, readBatch } from './answers/batches.ts';
 import type { Context } from './context.ts';
 import type { Session } from './session.ts';

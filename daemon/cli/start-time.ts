@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import { dayMs } from '../../src/core/dates.ts';
+import { dayMs } from '../../src/core/time.ts';
 
 const form = /^(?:(\d{4}-\d\d-\d\d|today|tomorrow)[t\s]*)?(?:(\d\d?):(\d\d)(:\d\d(?:\.\d+)?)?\s*(z|utc|[+-]\d\d:?\d\d)?)?$/;
 

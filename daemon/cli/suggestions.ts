@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { shellWord } from '../../src/core/shell-word.ts';
+import { shellWord } from '../../src/core/text.ts';
 
 /** Quotes a word for the shell, so that text from a node can't run a command. */
 export const quoted = (word = ''): string => (/^[\w:.@/-]+$/.test(word) ? word : shellWord(word));

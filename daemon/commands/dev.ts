@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { canTellOwners } from '../../src/api/port/socket-owners.ts';
 import { devDirectory } from '../../src/client/contexts/cluster-choice.ts';
-import { counted } from '../../src/core/words.ts';
+import { counted } from '../../src/core/text.ts';
 import { regionOf } from '../../src/placement/layout.ts';
 import { duration, port, wholeNumber } from '../cli/arguments.ts';
 import { cellsOption } from '../cli/cells.ts';

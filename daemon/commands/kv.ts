@@ -4,7 +4,7 @@ import type * as z from 'zod';
 import { markFeed, wholeFeed } from '../../src/client/watch/prefix-feed.ts';
 import type { KeyUpdate } from '../../src/client/watch/prefix-view.ts';
 import { pageWith } from '../../src/contract/lenient.ts';
-import { counted } from '../../src/core/words.ts';
+import { counted } from '../../src/core/text.ts';
 import { isReachableKey, keyTtlMs } from '../../src/state/bounds.ts';
 import type { LockGrant } from '../../src/state/locking.ts';
 import { keySchema, writtenSchema } from '../cli/answers/keys.ts';

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import * as z from 'zod';
 import { routesAnswer, routeTestAnswer } from '../../src/contract/answers/routes.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
-import { counted } from '../../src/core/words.ts';
+import { counted } from '../../src/core/text.ts';
 import { pairs, wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { readList } from '../cli/document.ts';

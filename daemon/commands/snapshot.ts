@@ -12,8 +12,8 @@ import { alreadyExists } from '../cli/files.ts';
 import { ApiError } from '../cli/http.ts';
 import { earlierRecoveriesOption, type RecoveryFlags, recoveryOf, withRecoveryOptions } from '../cli/recovery-keys.ts';
 import { openSession, printerOf, type Session } from '../cli/session.ts';
-import type { RestorePlan } from '../node/new-cluster.ts';
 import { report } from '../dr/reports.ts';
+import type { RestorePlan } from '../node/new-cluster.ts';
 
 // Imported on demand, because they load a whole node, which other commands don't need.
 const files = () => import('../node/snapshot-file.ts');

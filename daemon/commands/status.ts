@@ -13,11 +13,11 @@ import { isOfThisMachine } from '../cli/operator-token.ts';
 import { openSession, type Session } from '../cli/session.ts';
 import { cellHealth, statusOfCells } from '../doctor/cell-checks.ts';
 import { chaosOf, type Check, damageOf, failOn, healthChecks, namesRemark, remarkOf, stateDivergence } from '../doctor/cluster-checks.ts';
-import { installationChecks } from '../machine/installation-checks.ts';
 import { type MemberView, viewsOf } from '../doctor/member-view.ts';
 import { withoutTls } from '../doctor/security-checks.ts';
 import { awaitingThird, surveyMachines } from '../doctor/tolerance.ts';
 import { upgradeChecks } from '../doctor/upgrade-checks.ts';
+import { installationChecks } from '../machine/installation-checks.ts';
 import { isOwnCluster } from '../machine/own-context.ts';
 
 const probes = ['live', 'ready'] as const;

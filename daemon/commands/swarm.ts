@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { broadcastAnswer, swarmsAnswer } from '../../src/contract/answers/swarms.ts';
 import { itemOf, pageWith, pickFields } from '../../src/contract/lenient.ts';
-import { counted } from '../../src/core/words.ts';
+import { counted } from '../../src/core/text.ts';
 import { type PageFlags, withPages } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
 import { example } from '../cli/example.ts';

@@ -1,5 +1,5 @@
 import { secureFetch } from '../../src/client/link/secure-fetch.ts';
-import { anySignal } from '../../src/core/any-signal.ts';
+import { anySignal } from '../../src/core/abort-signals.ts';
 import { spanText } from '../../src/tasks/gates/gate.ts';
 import type { Session } from '../cli/session.ts';
 import type { Check } from './cluster-checks.ts';

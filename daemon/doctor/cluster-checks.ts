@@ -1,5 +1,5 @@
 import { majority } from '../../src/core/quorum.ts';
-import { counted } from '../../src/core/words.ts';
+import { counted } from '../../src/core/text.ts';
 import type { Status } from '../cli/answers/status.ts';
 import { CliError, type ExitCode, exitCodes } from '../cli/errors.ts';
 import { outsideRemark } from '../cli/member-names.ts';

@@ -1,18 +1,20 @@
+import { voteAnswer } from '../../src/contract/answers/votes.ts';
+import { pageWith, pickFields } from '../../src/contract/lenient.ts';
+import { layoutAnswerSchema } from '../cli/answers/layout.ts';
+import { isUnguarded, secretsSchema, unguarded } from '../cli/answers/secrets.ts';
 import type { Status } from '../cli/answers/status.ts';
 import { exitCodes } from '../cli/errors.ts';
-import type { ApiError } from '../cli/http.ts';
+import type { ApiError, CliHttp } from '../cli/http.ts';
 import { isOfThisMachine } from '../cli/operator-token.ts';
+import { textOfLayout } from '../cli/regions.ts';
 import type { Session } from '../cli/session.ts';
-import { isUnguarded } from '../cli/answers/secrets.ts';
-import { ballotChecks } from './ballot-checks.ts';
+import { voteIdSchema } from '../cli/suggestions.ts';
 import { cellChecks } from './cell-checks.ts';
+import { clockCheck, logTimeChecks } from './clock-check.ts';
 import { allAnswer, chaosChecks, type Check, healthChecks, missedRemoval, namesRemark, setupChecks } from './cluster-checks.ts';
 import { historyChecks } from './history-checks.ts';
-import { layoutChecks } from './layout-checks.ts';
-import { askStatus, isStarting, refusalOf, viewsOf } from './member-view.ts';
+import { askStatus, isStarting, type MemberView, refusalOf, viewsOf } from './member-view.ts';
 import { openPorts, securityChecks, tokenChecks } from './security-checks.ts';
-import { clockCheck, logTimeChecks } from './clock-check.ts';
-import { secretChecks } from './secret-checks.ts';
 import { upgradeChecks } from './upgrade-checks.ts';
 
 /** A context outlasts the nodes that it was made with. Once they have left the cluster, its voters take their place. */
@@ -106,3 +108,43 @@ const removedEndpoint = (url: string): Check => ({
   detail: `${url} was removed from the cluster`,
   next: "stop it, and take it out of all endpoints; if you don't trust it, revoke the tokens that were sent there",
 });
+
+const votesSchema = pageWith(pickFields(voteAnswer, 'state', 'kind', 'payload', 'leftMs').extend({ id: voteIdSchema }));
+
+/** A check only while a vote is open that would make a learner a voter. Open votes come first in the list. */
+async function ballotChecks(views: readonly MemberView[], http: CliHttp): Promise<readonly Check[]> {
+  const learners = views.filter(({ voter }) => !voter);
+  if (learners.length === 0) return [];
+  const answer = await http.request('GET', '/v1/votes').catch(() => undefined);
+  for (const { id, state, kind, leftMs, payload = '' } of votesSchema.safeParse(answer).data?.items ?? []) {
+    // The payload lists the ids of the future voters.
+    const names = learners.filter(({ nodeId }) => payload.includes(JSON.stringify(nodeId))).map(({ name }) => name);
+    if (state !== 'open' || leftMs === 0 || kind !== 'membership' || names.length === 0) continue;
+    const detail = `a vote that would promote ${names.join(', ')} waits for ballots`;
+    const next = `check it with \`quorate vote get ${id}\`; see docs/operations.md, "CertificateNeeded"`;
+    return [{ name: 'ballots', ok: false, detail, next }];
+  }
+  return [];
+}
+
+/** Checks whether the voters are where the layout wants them. No check without a layout, or if no node can say. */
+async function layoutChecks(http: CliHttp): Promise<readonly Check[]> {
+  const answer = await http.request('GET', '/v1/layout', { query: { consistency: 'local' } }).catch(() => undefined);
+  const { layout = null, problems = [] } = layoutAnswerSchema.safeParse(answer).data ?? {};
+  if (layout === null) return [];
+  const next = 'start a spare where voters are missing, and see `quorate autopilot status`; or change it with `quorate layout set`';
+  return [{ name: 'layout', ok: problems.length === 0, detail: problems.join('; ') || textOfLayout(layout), next }];
+}
+
+/** Checks whether members can still open the secrets, and only they. No check if the cluster can't say. */
+async function secretChecks(http: CliHttp): Promise<readonly Check[]> {
+  const answer = await http.request('GET', '/v1/secrets', { query: { consistency: 'local' } }).catch(() => undefined);
+  const found = secretsSchema.safeParse(answer);
+  if (!found.success) return [];
+  const bad = found.data.items.flatMap(({ name, problem }) => (problem === null ? [] : `${name}: ${problem}`));
+  if (bad.length === 0 && found.data.items.length > 0 && (await isUnguarded(http)))
+    return [{ name: 'secrets', ok: false, detail: unguarded, next: 'keep secrets in a cluster of `cluster init --guard-membership`' }];
+  const detail = bad[0] ?? 'the members can open all secrets';
+  const next = 'keep every seal.key while `quorate secret list` shows a problem; see docs/guide/votes.md, "Secrets"';
+  return [{ name: 'secrets', ok: bad.length === 0, detail, next }];
+}

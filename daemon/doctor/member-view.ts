@@ -1,4 +1,4 @@
-import { isDistrust, isTurnedAway } from '../../src/core/connect-errors.ts';
+import { isDistrust, isTurnedAway } from '../../src/core/hosts.ts';
 import { certificateQuorum } from '../../src/placement/survey.ts';
 import { floorVersion } from '../../src/state/versions.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';

@@ -1,6 +1,6 @@
 import { clientTokensAnswer } from '../../src/contract/answers/tokens.ts';
 import { itemOf, pageWith, pickFields } from '../../src/contract/lenient.ts';
-import { isLoopback } from '../../src/core/loopback.ts';
+import { isLoopback } from '../../src/core/hosts.ts';
 import { loopbackMachine, machineOf } from '../../src/placement/machines.ts';
 import { exitCodes, tooFewVotersAdvice } from '../cli/errors.ts';
 import { CliHttp } from '../cli/http.ts';

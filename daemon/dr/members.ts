@@ -2,9 +2,9 @@ import * as z from 'zod';
 import { replicationAnswer } from '../../src/contract/answers/replication.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { regionOf, zoneOf } from '../../src/placement/layout.ts';
+import type { layoutAnswerSchema } from '../cli/answers/layout.ts';
 import { membersSchema } from '../cli/answers/status.ts';
 import type { CliHttp } from '../cli/http.ts';
-import type { layoutAnswerSchema } from '../cli/answers/layout.ts';
 
 const replicationSchema = pickFields(replicationAnswer, 'leader').extend({
   members: z.array(pickFields(replicationAnswer.shape.members.element, 'nodeId', 'lagEntries', 'lagMs', 'lastContactMs')),

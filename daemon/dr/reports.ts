@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import { recoveryAnswer } from '../../src/contract/answers/recovery.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
-import { secondsText } from '../../src/core/words.ts';
+import { secondsText } from '../../src/core/text.ts';
 import { spanText } from '../../src/tasks/gates/gate.ts';
 import { ApiError } from '../cli/http.ts';
 import type { Session } from '../cli/session.ts';

@@ -1,10 +1,10 @@
 import { isTemporaryCode } from '../../src/core/retry.ts';
 import { countIn, type Layout } from '../../src/placement/layout.ts';
+import { layoutAnswerSchema } from '../cli/answers/layout.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import { textOfLayout } from '../cli/regions.ts';
 import type { Session } from '../cli/session.ts';
-import { layoutAnswerSchema } from '../cli/answers/layout.ts';
 import { type Member, membersOf, weaknessOf } from './members.ts';
 
 /** Writes the layout in which the region `to` leads, and moves leader and voters there. @throws CliError */

@@ -2,12 +2,12 @@ import { type ChildProcess, execFile, fork } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { anySignal } from '../../src/core/any-signal.ts';
-import { type ScenarioShares, scenarioSharesOf } from '../../sim/mutants/scenario-shares.ts';
 import { type Mutant, MutantError } from '../../sim/mutants/mutant.ts';
+import { type ScenarioShares, scenarioSharesOf } from '../../sim/mutants/scenario-shares.ts';
 import { parsePlan } from '../../sim/plan/plan-text.ts';
-import type { MutantResult } from './mutants.ts';
+import { anySignal } from '../../src/core/abort-signals.ts';
 import type { HuntNews, HuntOrder } from './hunter-messages.ts';
+import type { MutantResult } from './mutants.ts';
 import { type PlantedProgram, programWith, programWithSwitches } from './planted-program.ts';
 
 export interface MutantBudget {

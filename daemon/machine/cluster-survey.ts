@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { ClientTls } from '../../src/client/types.ts';
 import { machinesAnswer } from '../../src/contract/answers/machines.ts';
 import { secretsAnswer } from '../../src/contract/answers/secrets.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
@@ -8,7 +9,6 @@ import { hasAutoRole, nextRoleChange, type RoleChange, type RoleHolder, votersFo
 import { machineOf } from '../../src/placement/machines.ts';
 import { type Status, statusSchema } from '../cli/answers/status.ts';
 import { ApiError, CliHttp, pause } from '../cli/http.ts';
-import type { ClientTls } from '../../src/client/types.ts';
 
 export interface SurveyedMember extends RoleHolder {
   readonly name: string;

@@ -10,6 +10,7 @@ import { rosterAnswer } from '../../src/contract/answers/members.ts';
 import { lenient } from '../../src/contract/lenient.ts';
 import { defined } from '../../src/core/assert.ts';
 import { readIfThere, writeDurably } from '../../src/storage/files.ts';
+import { spanText } from '../../src/tasks/gates/gate.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, withStep } from '../cli/errors.ts';
 import { makeDirectory } from '../cli/files.ts';
@@ -19,7 +20,6 @@ import { noteTo } from '../cli/output.ts';
 import { bareHostOf } from '../node/addresses.ts';
 import { authorityFile } from '../node/authority-files.ts';
 import { nodeToml } from '../node/keys.ts';
-import { checkClock } from './clock-check.ts';
 import { answerMs, type Contact, findContact } from './first-contact.ts';
 import { clusterFiles, type ClusterFiles, commitDraft, type Membership } from './home.ts';
 import type { Invitation } from './invitation.ts';
@@ -143,4 +143,28 @@ async function admission({ invitation: { kind, secret, expires }, choices, http,
 
 function unfinished(error: unknown): never {
   throw error instanceof CliError ? withStep(error, 'repeat this line, which goes on where it has stopped') : error;
+}
+
+/** Nodes can't connect if their clocks are an hour apart, because of the dates in the certificates of their links. */
+const maxSkewMs = 55 * 60_000;
+/** From here on, delays and deadlines are noticeably wrong. */
+const notableSkewMs = 60_000;
+
+/**
+ * Compares this machine's clock with that of the inviting node. Returns a warning if they differ.
+ *
+ * @throws CliError if a node here couldn't connect to that one.
+ */
+async function checkClock(http: CliHttp, { kind }: Invitation): Promise<string | undefined> {
+  let aheadMs = Number.NaN;
+  await http.request('GET', '/livez', { onAnswer: ({ rawHeaders }) => (aheadMs = Date.parse(String(rawHeaders?.['date'])) - Date.now()) });
+  if (!(Math.abs(aheadMs) >= notableSkewMs)) return undefined;
+  const span = spanText(Math.abs(aheadMs));
+  const skew = `clock of the inviting machine is ${span} ${aheadMs > 0 ? 'ahead of' : 'behind'} the clock here`;
+  if (kind !== 'node' || Math.abs(aheadMs) < maxSkewMs) return `The ${skew}. Correct the one that is wrong.`;
+  throw new CliError(
+    exitCodes.unhealthy,
+    `the ${skew}, so their nodes couldn't connect`,
+    'correct the clock that is wrong; if it was the inviting one, run `quorate down` and `quorate up` there; then repeat this line',
+  );
 }

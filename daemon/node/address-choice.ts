@@ -1,5 +1,5 @@
 import { isIP, isIPv6 } from 'node:net';
-import { isLoopback } from '../../src/core/loopback.ts';
+import { isLoopback } from '../../src/core/hosts.ts';
 import { bareHostOf, hostPort, isWildcard } from './addresses.ts';
 
 /** The address of one port. The scheme of the peer port is empty. */

@@ -1,10 +1,10 @@
 import { randomInt } from 'node:crypto';
 import { createServer, isIPv6 } from 'node:net';
 import { codeOf, messageOf } from '../../src/core/errors.ts';
+import { isLoopback } from '../../src/core/hosts.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import type { NodeSettings } from './config.ts';
-import { isLoopback } from '../../src/core/loopback.ts';
 import { machineNames, sourceAddress } from './machine-addresses.ts';
 
 export interface Addresses {

@@ -1,15 +1,15 @@
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { messageOf } from '../../src/core/errors.ts';
-import { isLoopback } from '../../src/core/loopback.ts';
+import { isLoopback } from '../../src/core/hosts.ts';
 import { type Logger, type MemberInfo, type Node, readIfThere, writeDurably } from '../../src/index.ts';
+import { floorVersion } from '../../src/state/versions.ts';
 import { pause } from '../cli/http.ts';
 import { chooseAddress, portAddressIn, type NetworkLocation } from './address-choice.ts';
 import { type Addresses, isWildcard } from './addresses.ts';
 import type { NodeSettings } from './config.ts';
 import { interfaceAddresses, machineAddresses, sourceAddress } from './machine-addresses.ts';
 import { type AskRoster, isTwinAt } from './roster.ts';
-import { floorVersion } from '../../src/state/versions.ts';
 
 /** File in the data directory with the latest addresses at which the members have known this node, one on each line. */
 const ownFile = 'addresses';

@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 import type { Authority } from '../../src/api/port/authority.ts';
 import type { Tls } from '../../src/api/port/client-port.ts';
-import { dayMs } from '../../src/core/dates.ts';
+import { dayMs } from '../../src/core/time.ts';
 
 // The certificates have all extensions that RFC 5280 demands, because Python 3.13 and later insist on them.
 // Each call names `crypto`, because libp2p replaces the library's default provider.

@@ -1,7 +1,7 @@
 import { parse as parseToml, TomlError } from 'smol-toml';
-import { nearest } from '../../src/core/edit-distance.ts';
 import type { Environment } from '../../src/core/environment.ts';
 import { messageOf } from '../../src/core/errors.ts';
+import { nearest } from '../../src/core/text.ts';
 import type { GossipSettings, NodeConfig } from '../../src/index.ts';
 import { list, unitRemarks } from '../cli/arguments.ts';
 import { usageError } from '../cli/errors.ts';

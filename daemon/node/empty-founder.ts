@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { isLoopback } from '../../src/core/loopback.ts';
+import { isLoopback } from '../../src/core/hosts.ts';
 import { type Logger, type Node, type NodeConfig, readIfThere, writeDurably } from '../../src/index.ts';
 import { isThere } from '../../src/storage/files.ts';
 import { pause } from '../cli/http.ts';

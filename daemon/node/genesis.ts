@@ -3,6 +3,12 @@ import { chmod, mkdir } from 'node:fs/promises';
 import { isIPv6 } from 'node:net';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { promotionSchema } from '../../src/contract/promotion.ts';
+import { layoutSchema } from '../../src/contract/requests/layout.ts';
+import { defined } from '../../src/core/assert.ts';
+import { cellsFrom, maxCells } from '../../src/core/cell.ts';
+import { codeOf, messageOf } from '../../src/core/errors.ts';
+import { isLoopback } from '../../src/core/hosts.ts';
 import {
   createClientToken,
   createIdentity,
@@ -14,12 +20,6 @@ import {
   nodeId,
   writeDurably,
 } from '../../src/index.ts';
-import { layoutSchema } from '../../src/contract/requests/layout.ts';
-import { promotionSchema } from '../../src/contract/promotion.ts';
-import { defined } from '../../src/core/assert.ts';
-import { cellsFrom, maxCells } from '../../src/core/cell.ts';
-import { codeOf, messageOf } from '../../src/core/errors.ts';
-import { isLoopback } from '../../src/core/loopback.ts';
 import { type Layout, type NewNode, seatsOf } from '../../src/placement/layout.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { fillDirectory } from '../cli/files.ts';

@@ -1,5 +1,8 @@
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
+import type { ClientTls } from '../../src/client/types.ts';
+import { isLoopback } from '../../src/core/hosts.ts';
+import { isTemporaryCode } from '../../src/core/retry.ts';
 import {
   hasNoOtherVoter,
   isAnswerTo,
@@ -12,9 +15,6 @@ import {
   type SignedRoster,
   writeDurably,
 } from '../../src/index.ts';
-import type { ClientTls } from '../../src/client/types.ts';
-import { isLoopback } from '../../src/core/loopback.ts';
-import { isTemporaryCode } from '../../src/core/retry.ts';
 import { isThere } from '../../src/storage/files.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';

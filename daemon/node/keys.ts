@@ -1,7 +1,7 @@
 import * as z from 'zod';
-import { dayMs } from '../../src/core/dates.ts';
-import { durationMs, durationText, keyword, list } from '../cli/arguments.ts';
 import { bytesIn, quantityIn, shareIn, truthIn, wholeIn } from '../../src/core/quantities.ts';
+import { dayMs } from '../../src/core/time.ts';
+import { durationMs, durationText, keyword, list } from '../cli/arguments.ts';
 
 /** Accepts 500ms, 5s, 2m or a plain number of milliseconds, in files, variables and flags. */
 function duration(leastMs: number, mostMs: number) {

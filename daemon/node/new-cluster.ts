@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { messageOf } from '../../src/core/errors.ts';
+import { isLoopback } from '../../src/core/hosts.ts';
 import {
   foundStore,
   type Genesis,
@@ -16,7 +17,6 @@ import {
   syncPath,
   writeDurably,
 } from '../../src/index.ts';
-import { isLoopback } from '../../src/core/loopback.ts';
 import { isThere } from '../../src/storage/files.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { fillDirectory } from '../cli/files.ts';

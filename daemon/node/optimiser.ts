@@ -1,7 +1,6 @@
-import { setFlagsFromString } from 'node:v8';
-import { limitOldGrowth } from './old-generation.ts';
+import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import type { StartedNode } from './started.ts';
-import { limitYoungGeneration } from './young-generation.ts';
 
 /** From this number of agents on, a node's memory counts for more than the time of its collector. */
 const fleetAgents = 1000;
@@ -37,4 +36,47 @@ function collectEarlyForFleets(agents: () => number): void {
     if (wanted !== percent) limitOldGrowth(wanted);
     percent = wanted;
   }, 3000).unref();
+}
+
+/** Lets V8's old generation grow by so many percent from one collection to the next. With 0, V8 chooses. */
+function limitOldGrowth(percent: number): void {
+  setFlagsFromString(`--heap-growing-percent=${percent}`);
+  // V8 computes the next limit only when it collects. Until then, the heap would grow to the former limit.
+  if (percent > 0) collectSoon();
+}
+
+/** Starts one full collection in small steps. `gc()` could stop a large node for long enough to cause an election. */
+function collectSoon(): void {
+  setFlagsFromString('--incremental-marking-soft-trigger=1');
+  new PerformanceObserver((collections, observer) => {
+    if (!collections.getEntries().some(isFull)) return;
+    setFlagsFromString('--incremental-marking-soft-trigger=0');
+    observer.disconnect();
+  }).observe({ type: 'gc' });
+}
+
+function isFull(collection: PerformanceEntry): boolean {
+  const detail = 'detail' in collection ? collection.detail : undefined;
+  return typeof detail === 'object' && detail !== null && 'kind' in detail && detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
+}
+
+/** V8 doubles a semi-space. From this size on, it would then exceed 16 MB. */
+const lastBytes = 12 * 2 ** 20;
+
+/**
+ * Keeps V8's young generation small. A running process can't change `--max-semi-space-size`,
+ * so this stops the growth instead, and allows it again when V8 has shrunk the space.
+ */
+function limitYoungGeneration(): void {
+  let factor = 2;
+  new PerformanceObserver(() => {
+    const wanted = semiSpaceBytes() < lastBytes ? 2 : 1;
+    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
+    factor = wanted;
+  }).observe({ type: 'gc' });
+}
+
+function semiSpaceBytes(): number {
+  const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+  return (space?.space_used_size ?? 0) + (space?.space_available_size ?? 0);
 }

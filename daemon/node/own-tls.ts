@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { Authority } from '../../src/api/port/authority.ts';
 import type { Tls } from '../../src/api/port/client-port.ts';
-import { dayMs } from '../../src/core/dates.ts';
+import { dayMs } from '../../src/core/time.ts';
 import { readSettings } from '../cli/user-file.ts';
 import { bareHostOf, isWildcard } from './addresses.ts';
 import type { NodeSettings } from './config.ts';

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import type { Tls } from '../../src/api/port/client-port.ts';
-import { untilFirstFlaw } from '../../src/contract/first-flaw.ts';
 import type { ClientTls } from '../../src/client/types.ts';
+import { untilFirstFlaw } from '../../src/contract/first-flaw.ts';
 import { messageOf } from '../../src/core/errors.ts';
 import {
   isAnswerTo,

@@ -4,6 +4,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { ApiOptions } from '../../src/api/server.ts';
 import { codeOf, messageOf } from '../../src/core/errors.ts';
+import { isLoopback } from '../../src/core/hosts.ts';
 import {
   type Genesis,
   loadIdentity,
@@ -19,10 +20,9 @@ import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../cli/errors.ts';
 import { pause } from '../cli/http.ts';
-import { operatorToken } from '../cli/operator-token.ts';
+import { operatorToken, trustFile, urlFile } from '../cli/operator-token.ts';
 import { takeToken } from '../cli/token-flag.ts';
 import { bareHostOf, cannotListen, hostPort, localUrl, ownHostNames } from './addresses.ts';
-import { trustFile, urlFile } from '../cli/operator-token.ts';
 import { Announcer, type AnnouncerParts } from './announcer.ts';
 import { CellKeeper, recordOf } from './cells.ts';
 import { type NodeSettings, settingsOf } from './config.ts';
@@ -37,13 +37,12 @@ import { type NodeKeys, shownKeys } from './keys.ts';
 import { createLogger, logLines } from './logger.ts';
 import { checkRecovered } from './new-cluster.ts';
 import { asOwner, deniedCodes, readKey } from './node-key.ts';
+import { type AskRoster, askRoster, callRoll, findTwin, readRoster, rosterFile, RosterKeeper, runningAt } from './roster.ts';
 import { noteStarted, noteStopped } from './started.ts';
+import { withUsableHeartbeat } from './stored-settings.ts';
 import { reachOf, Succession } from './succession.ts';
 import { readTelemetry } from './telemetry.ts';
 import { followTls, readTls } from './tls.ts';
-import { type AskRoster, askRoster, callRoll, findTwin, readRoster, rosterFile, RosterKeeper, runningAt } from './roster.ts';
-import { withUsableHeartbeat } from './stored-settings.ts';
-import { isLoopback } from '../../src/core/loopback.ts';
 
 export interface RunOptions {
   readonly dataDir: string;

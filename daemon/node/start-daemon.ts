@@ -3,6 +3,7 @@ import { basename, join, resolve } from 'node:path';
 import type { Tls } from '../../src/api/port/client-port.ts';
 import { answerStarting } from '../../src/api/port/starting.ts';
 import { codeOf, messageOf } from '../../src/core/errors.ts';
+import { isLoopback } from '../../src/core/hosts.ts';
 import { isThere } from '../../src/storage/files.ts';
 import type { Promotion } from '../../src/verify/promotion.ts';
 import type { Context } from '../cli/context.ts';
@@ -14,9 +15,8 @@ import { mergedKeys, type NodeConfigSources, type NodeSettings, settingsOf } fro
 import type { NodeKeys } from './keys.ts';
 import { supersededFile } from './moved-aside.ts';
 import type { RunEnd, RunOptions } from './run-node.ts';
-import { readTls } from './tls.ts';
 import { devDefaults } from './stored-settings.ts';
-import { isLoopback } from '../../src/core/loopback.ts';
+import { readTls } from './tls.ts';
 
 export interface StartOptions extends Omit<RunOptions, 'keys' | 'starting'> {
   readonly flags: NodeConfigSources['flags'];

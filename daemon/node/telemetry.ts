@@ -1,7 +1,7 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http';
 import { resolve } from 'node:path';
-import { baggageOf } from '../../src/core/baggage.ts';
 import type { Environment } from '../../src/core/environment.ts';
+import { baggageOf } from '../../src/core/trace-headers.ts';
 import type { Logger, TelemetrySettings } from '../../src/index.ts';
 import { readWebhookSecret } from '../cli/webhook-secret.ts';
 import { isHttpUrl, type NodeKeys, sharesIn } from './keys.ts';

@@ -5,8 +5,8 @@ import { messageOf } from '../../src/core/errors.ts';
 import type { Context } from '../cli/context.ts';
 import { usageError } from '../cli/errors.ts';
 import { readSettingsSync } from '../cli/user-file.ts';
-import { type JobFlags, seedsInProcesses, seedsOf, simulate } from './seed-runs.ts';
 import { save } from './save.ts';
+import { type JobFlags, seedsInProcesses, seedsOf, simulate } from './seed-runs.ts';
 
 export interface SimFlags extends JobFlags {
   readonly nodes?: number;

@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { anySignal } from '../../src/core/any-signal.ts';
 import type { Verdict } from '../../sim/run.ts';
+import { anySignal } from '../../src/core/abort-signals.ts';
 import { defined } from '../../src/core/assert.ts';
 import type { Context } from '../cli/context.ts';
 import { CliError, exitCodes, interrupted } from '../cli/errors.ts';

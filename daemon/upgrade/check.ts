@@ -1,5 +1,5 @@
 import { permitMs } from '../../src/core/permit.ts';
-import { counted } from '../../src/core/words.ts';
+import { counted } from '../../src/core/text.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';
 import { ApiError, pause } from '../cli/http.ts';
 import type { Session } from '../cli/session.ts';

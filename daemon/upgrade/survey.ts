@@ -6,7 +6,7 @@ import { statusAnswer } from '../../src/contract/answers/status.ts';
 import { upgradeAnswer } from '../../src/contract/answers/upgrade.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { fieldsIn, type Permit, permitIn, permitKey, roundKey, upgradedIn } from '../../src/core/permit.ts';
-import { counted } from '../../src/core/words.ts';
+import { counted } from '../../src/core/text.ts';
 import { keySchema } from '../cli/answers/keys.ts';
 import { statusSchema } from '../cli/answers/status.ts';
 import { CliError, exitCodes } from '../cli/errors.ts';

@@ -1,11 +1,15 @@
 import type { NodeId } from '../../src/core/ids.ts';
+import type { NodeService } from '../../src/node/service.ts';
+import { isPlain } from '../../src/state/secrets.ts';
 import { Signers } from '../guarded/signers.ts';
+import { DeletedSecretsAreGone } from '../invariants/secrets.ts';
 import { isAdminAction, type Plan } from '../plan/plan.ts';
+import type { Machine } from '../world/machine.ts';
 import type { World } from '../world/world.ts';
-import { HistoryChecker } from './history-checker.ts';
 import { Backup } from './backup.ts';
 import { BatchOwner } from './batch-owner.ts';
-import { eraseSecret } from './erase.ts';
+import { HistoryChecker } from './history-checker.ts';
+import { beginAdminJob, persist } from './jobs.ts';
 import { joinByToken } from './join.ts';
 
 /** Gives a world an administrator, if its plan has steps for one. Returns the checker of the history, if any. */
@@ -28,3 +32,21 @@ export function startAdministrator(world: World, plan: Plan): HistoryChecker | u
 /** A node that joins signs with the key in its id. */
 export const keyedIds = ({ steps, nodes, founders }: Plan): { readonly ids?: readonly NodeId[] } =>
   steps.some(({ action }) => action.kind === 'join') ? { ids: new Signers(nodes, founders).ids } : {};
+
+/** Deletes the oldest secret through this node, as soon as it has one. A replacement of that version follows. */
+function eraseSecret(world: World, machine: Machine): void {
+  world.trace.event('erase', machine.index);
+  world.observer.add(new DeletedSecretsAreGone((node) => world.machines.find(({ id }) => id === node)?.replica?.state.secrets));
+  beginAdminJob(world, async () => {
+    if ((await persist(world, () => machine, erase)) === undefined) world.counts.abandoned.push('erase');
+  });
+}
+
+async function erase(service: NodeService): Promise<true | undefined> {
+  const [secret] = service.state().secrets.all();
+  if (secret === undefined || isPlain(secret)) return undefined;
+  const { name, version, value } = secret;
+  if (!(await service.submit({ op: 'DeleteSecret', name })).ok) return undefined;
+  await service.submit({ op: 'SealSecret', name, after: version, ...value });
+  return true;
+}

@@ -14,8 +14,8 @@ import { leaderOf } from '../world/leader-of.ts';
 import type { Machine } from '../world/machine.ts';
 import { streams } from '../world/streams.ts';
 import type { World } from '../world/world.ts';
-import { beginAdminJob, pause } from './jobs.ts';
 import { readHistory, type HistoryQuery } from './history-reader.ts';
+import { beginAdminJob, pause } from './jobs.ts';
 
 const stepMs = 100;
 /** An erasure that LevelDB has dropped is carried out by the next check of all blocks. */

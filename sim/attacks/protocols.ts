@@ -22,6 +22,7 @@ import type { Entry } from '../../src/raft/messages.ts';
 import { signHead } from '../../src/replica/audit/log-head.ts';
 import { voteMessage } from '../../src/replica/liars/election-proofs.ts';
 import { Flaw } from '../../src/state/field.ts';
+import { type Places, placesOf, signedAdvert } from '../../src/wire/adverts.ts';
 import { decodeBroadcast, encodeBroadcast, isBroadcastFrame } from '../../src/wire/broadcast.ts';
 import { decodeSessionCommand, encodeSessionCommand } from '../../src/wire/commands.ts';
 import { decodeFrame, type Election, encodeFrame, type Frame } from '../../src/wire/frames.ts';
@@ -36,7 +37,6 @@ import {
   type Relayed,
   signedRelayed,
 } from '../../src/wire/partition.ts';
-import { type Places, placesOf, signedAdvert } from '../../src/wire/adverts.ts';
 import { openEntry, openValue, sealEntry, sealValue } from './contents.ts';
 import type { IsChanged } from './fields.ts';
 import type { Liar } from './liar.ts';

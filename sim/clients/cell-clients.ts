@@ -1,7 +1,7 @@
 import { QuorateClient } from '../../src/client/client.ts';
+import { ClusterHttp } from '../../src/client/link/http.ts';
 import type { Surroundings } from '../../src/client/surroundings.ts';
 import { pause } from '../../src/client/timers.ts';
-import { ClusterHttp } from '../../src/client/link/http.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
 import { cellOf } from '../../src/core/cell.ts';
 import { QuorateError } from '../../src/core/errors.ts';

@@ -1,9 +1,9 @@
 import { ClientConnection } from '../../src/api/stream/connection.ts';
-import { type StreamLimits, streamLimitsOf } from '../../src/intake/stream-limits.ts';
 import type { HttpAnswer, HttpInit } from '../../src/client/link/secure-fetch.ts';
-import type { Timers } from '../../src/core/clock.ts';
 import { type Logger, silentLogger } from '../../src/core/logger.ts';
 import type { Random } from '../../src/core/random.ts';
+import type { Timers } from '../../src/core/time.ts';
+import { type StreamLimits, streamLimitsOf } from '../../src/intake/stream-limits.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import type { EventQueue } from '../event-queue.ts';
 import { hold } from '../violation.ts';

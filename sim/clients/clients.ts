@@ -1,15 +1,18 @@
-import { type Failure, failure, type Answer } from '../../src/core/errors.ts';
+import { defined } from '../../src/core/assert.ts';
+import { type Answer, failure, type Failure } from '../../src/core/errors.ts';
 import type { LogIndex } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
+import { byText } from '../../src/core/text.ts';
 import type { Replica } from '../../src/replica/replica.ts';
-import type { CommandResult } from '../../src/state/results.ts';
+import { resultsIn } from '../../src/state/batch-results.ts';
 import type { SingleCommand } from '../../src/state/commands.ts';
-import type { ClientHistory, Open } from './client-history.ts';
+import { batchOfCalls, type Joinable, joinedCalls } from '../../src/state/joining.ts';
+import type { CommandResult } from '../../src/state/results.ts';
 import type { EventQueue } from '../event-queue.ts';
 import { doKeysExpire } from '../invariants/idempotency.ts';
-import { requestOf } from '../invariants/requests.ts';
 import type { Observer } from '../invariants/observer.ts';
-import { type SimulatedWrite, submitTogether } from './joined-writes.ts';
+import { requestOf } from '../invariants/requests.ts';
+import type { ClientHistory, Open } from './client-history.ts';
 
 export interface ClientPorts {
   readonly queue: EventQueue;
@@ -224,3 +227,29 @@ export class Connection {
 /** The failure if the result is about the session: then the command's own result is not known. */
 const sessionFailure = (result: CommandResult): Failure | undefined =>
   result.ok || result.failure.code !== 'session_expired' ? undefined : result.failure;
+
+interface SimulatedWrite extends Joinable {
+  readonly done: (answer: Answer<CommandResult>) => void;
+}
+
+const timeoutMs = 2000;
+
+/** Submits the writes of different clients, which may come in any order, in as few commands as possible. */
+function submitTogether({ requests }: Replica, writes: readonly SimulatedWrite[]): void {
+  const sorted = writes.toSorted((a, b) => byText(kindOf(a), kindOf(b)));
+  for (const group of joinedCalls(sorted)) {
+    const [only] = group;
+    if (only !== undefined && group.length === 1) {
+      requests.submit(only.command, only.idempotencyKey, timeoutMs, only.done);
+      continue;
+    }
+    const batch = batchOfCalls(group);
+    requests.submit(batch, undefined, timeoutMs, (answer) => {
+      const results = answer.ok ? resultsIn(batch, answer.value) : [];
+      for (const [at, { done }] of group.entries())
+        done(answer.ok ? { ok: true, value: defined(results[at], 'each write has a result') } : answer);
+    });
+  }
+}
+
+const kindOf = ({ command, idempotencyKey }: Joinable): string => `${command.op} ${idempotencyKey === undefined}`;

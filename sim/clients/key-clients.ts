@@ -1,11 +1,11 @@
-import type { ReadConsistency, ReadPoint } from '../../src/replica/requests/reads.ts';
 import type { Answer } from '../../src/core/errors.ts';
+import type { ReadConsistency, ReadPoint } from '../../src/replica/requests/reads.ts';
 import type { SingleCommand } from '../../src/state/commands.ts';
 import type { KeyEntry } from '../../src/state/key-value.ts';
-import { type ClientHistory, keysOutput } from './client-history.ts';
-import type { Connection, WorkloadCounts } from './clients.ts';
 import type { Observer } from '../invariants/observer.ts';
 import type { RegisterInput, RegisterOutput } from '../linearizability/register.ts';
+import { type ClientHistory, keysOutput } from './client-history.ts';
+import type { Connection, WorkloadCounts } from './clients.ts';
 
 type Write = Exclude<RegisterInput, { readonly kind: 'get' }>;
 

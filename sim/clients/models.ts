@@ -1,5 +1,5 @@
-import { type AgentId, agentId, taskId } from '../../src/core/ids.ts';
 import type { Answer } from '../../src/core/errors.ts';
+import { type AgentId, agentId, taskId } from '../../src/core/ids.ts';
 import type { HandedTask } from '../../src/replica/work/claims.ts';
 import { ttlMs } from '../../src/state/bounds.ts';
 import { AnswersAgree } from '../invariants/agreement.ts';

@@ -1,13 +1,16 @@
+import { failedWith } from '../../src/client/answers.ts';
 import { QuorateClient } from '../../src/client/client.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
+import { registeredAnswer } from '../../src/contract/answers/agents.ts';
+import { claimAnswer } from '../../src/contract/answers/claims.ts';
 import { defined } from '../../src/core/assert.ts';
-import type { Timers } from '../../src/core/clock.ts';
 import { isDefinite, QuorateError } from '../../src/core/errors.ts';
 import { type AgentId, agentId, taskId, type TaskId } from '../../src/core/ids.ts';
 import { parseJson } from '../../src/core/parse-json.ts';
 import type { Random } from '../../src/core/random.ts';
-import type { Replica } from '../../src/replica/replica.ts';
+import type { Timers } from '../../src/core/time.ts';
 import type { NodeService } from '../../src/node/service.ts';
+import type { Replica } from '../../src/replica/replica.ts';
 import { isTerminal } from '../../src/tasks/task.ts';
 import type { EventQueue } from '../event-queue.ts';
 import type { Observer } from '../invariants/observer.ts';
@@ -15,18 +18,16 @@ import type { StepsHold } from '../invariants/steps/all.ts';
 import type { Plan } from '../plan/plan.ts';
 import { evaluated, hold, Violation } from '../violation.ts';
 import { AwaitedResults } from './awaited-results.ts';
-import { Followers } from './followers.ts';
-import { type UserPorts, KeyAndEventUsers } from './key-and-event-users.ts';
-import { SeatWorkers } from './seat-workers.ts';
-import type { HttpApi } from './http-api.ts';
 import { ClientNetwork } from './client-network.ts';
+import { Followers } from './followers.ts';
+import type { HttpApi } from './http-api.ts';
+import { type UserPorts, KeyAndEventUsers } from './key-and-event-users.ts';
 import { LockUsers } from './lock-users.ts';
-import { StepWorkers } from './step-workers.ts';
-import { PatientWorkers } from './patient-workers.ts';
-import { runPlainAgent } from './plain-agent.ts';
 import { OutputUsers } from './output-users.ts';
+import { PatientWorkers } from './patient-workers.ts';
+import { SeatWorkers } from './seat-workers.ts';
+import { StepWorkers } from './step-workers.ts';
 import { type Computer, surroundingsOf, workersRate } from './surroundings.ts';
-import { ClaimPause } from './claim-pause.ts';
 import { Uplink } from './uplink.ts';
 import type { Watcher } from './watcher.ts';
 
@@ -596,3 +597,75 @@ export function onWithdrawal({ agents }: QuorateClient, listener: () => void): v
 
 /** The URL of a node's client port, by the node's number from 0. */
 export const urlOf = (node: number, cell = 0): string => `http://n${node + 1}:${7401 + cell}`;
+
+/** The longest pause that `src/client/worker/claimer.ts` draws. */
+const longestPauseUs = 3_000_000;
+
+/** Tells when a worker asks for no work, because it pauses after a claim that no node has served. */
+class ClaimPause {
+  readonly #onChange: () => void;
+  /** The error that the present pause began with. */
+  #refusal: unknown;
+
+  constructor({ agents }: QuorateClient, queue: EventQueue, onChange: () => void) {
+    this.#onChange = onChange;
+    const { claim } = agents;
+    agents.claim = (...wanted) => {
+      if (this.isOn) this.#set(undefined);
+      const answer = claim(...wanted);
+      answer.catch((error: unknown) => {
+        if (!failedWith(error, 'unavailable')) return;
+        this.#set(error);
+        queue.after(longestPauseUs, () => (this.#refusal === error ? this.#set(undefined) : undefined));
+      });
+      return answer;
+    };
+  }
+
+  get isOn(): boolean {
+    return this.#refusal !== undefined;
+  }
+
+  #set(refusal: unknown): void {
+    this.#refusal = refusal;
+    this.#onChange();
+  }
+}
+
+interface PlainAgentPorts {
+  /** Sends a request to the agent's node. Returns undefined unless it has succeeded in time. */
+  readonly send: (method: 'PUT' | 'POST', path: string, body: object) => Promise<unknown>;
+  /** Works on a task for `maxMs` at most. */
+  readonly work: (task: string, fence: number, maxMs: number) => Promise<void>;
+  readonly pause: (ms: number) => Promise<void>;
+  readonly now: () => number;
+}
+
+/** How long after sending a heartbeat the agent may work: less than its time to live and than every lease. */
+const safeMs = 1500;
+
+/**
+ * An agent without the client library, as a script with curl would be. It begins a task as soon as it has the answer to
+ * its claim. After any failure it starts over under a new name, and the cluster takes its task back.
+ */
+async function runPlainAgent(ports: PlainAgentPorts): Promise<never> {
+  for (let life = 0; ; life++) {
+    const agent = `/v1/agents/plain-${life}`;
+    const answer = await ports.send('PUT', agent, { capabilities: ['people'], ttlMs: 3000 });
+    if (answer !== undefined) while (await workOnce(ports, agent, registeredAnswer.parse(answer).generation));
+    await ports.pause(500);
+  }
+}
+
+/** False after a failure. */
+async function workOnce({ send, work, now }: PlainAgentPorts, agent: string, generation: number): Promise<boolean> {
+  const untilMs = now() + safeMs;
+  if ((await send('POST', `${agent}/heartbeat`, { generation })) === undefined) return false;
+  const answer = await send('POST', `${agent}/claims`, { generation, waitMs: 500 });
+  if (answer === undefined) return false;
+  const [task] = claimAnswer.parse(answer).items;
+  if (task === undefined) return true;
+  if (now() >= untilMs) return false;
+  await work(task.taskId, task.fence, untilMs - now());
+  return (await send('POST', `/v1/tasks/${task.taskId}/complete`, { fence: task.fence, result: 'done' })) !== undefined;
+}

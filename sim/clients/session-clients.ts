@@ -1,7 +1,7 @@
 import type { LogIndex } from '../../src/core/ids.ts';
+import type { KeyLife } from '../../src/node/service.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { ReadPoint } from '../../src/replica/requests/reads.ts';
-import type { KeyLife } from '../../src/node/service.ts';
 import type { SessionChecks } from '../invariants/sessions.ts';
 import { type ClientPorts, Connection } from './clients.ts';
 

@@ -1,25 +1,28 @@
+import { taskId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import { stepsCapability } from '../../src/core/steps.ts';
+import type { SingleCommand } from '../../src/state/commands.ts';
+import { batchOfCalls, joinedCalls } from '../../src/state/joining.ts';
 import { strategyNames } from '../../src/tasks/strategies/all.ts';
+import { defaultQueue, namedAgentOf } from '../../src/tasks/task.ts';
 import { changeQueue, put, steerTask, usual } from '../clients/work/queue-operator.ts';
-import { queues } from '../clients/work/tenants.ts';
+import { job, queues } from '../clients/work/tenants.ts';
 import { checkIndexes } from '../invariants/tables/indexes.ts';
 import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
 import { maxJudged, SchedulerChecker } from '../invariants/tables/scheduler-checker.ts';
 import { workInvariants, WorkIsInOrder } from '../invariants/work/all.ts';
-import { sendBatches } from './batch-steps.ts';
-import { StateDriver, type Shares } from './state-driver.ts';
+import { hold } from '../violation.ts';
 import { drillIntake } from './intake.ts';
 import { drillMix } from './mix/drill-mix.ts';
 import { drillOutput } from './output.ts';
 import { senderOf, writeRecord } from './record-steps.ts';
-import { drillReviews } from './reviews.ts';
 import { drillRevocations } from './revocations.ts';
 import { drillRows } from './rows.ts';
 import { drillRuns } from './runs.ts';
 import { drillSources } from './sources.ts';
+import { type Shares, StateDriver } from './state-driver.ts';
 import { drillTurns } from './turns.ts';
-import { actAsAgent, drawAgent, endAgent, plan, submit, work } from './work-steps.ts';
+import { actAsAgent, drawAgent, drawTask, endAgent, plan, submit, work } from './work-steps.ts';
 
 /** The steps of one mix. A longer one would mostly repeat itself. */
 const stepsPerMix = 100;
@@ -167,4 +170,59 @@ function checkAmid({ state, random }: StateDriver, steps: number, span: number, 
     if (open.length > 2) open.shift()?.();
   }
   for (const restore of open) restore();
+}
+
+/** Sends submissions or reports as a client joins them. Some are rejected, and some batches come twice. */
+function sendBatches(driver: StateDriver, rarity: number): void {
+  const { idempotencyKey: key } = senderOf(driver);
+  const commands = driver.oneIn(2) ? drawSubmissions(driver, rarity) : drawReports(driver);
+  const calls = commands.map((command, at) => ({ command, idempotencyKey: key && `${key}/${at}` }));
+  for (const group of joinedCalls(calls).filter(({ length }) => length > 1)) {
+    const sender = { ...senderOf(driver), idempotencyKey: undefined };
+    for (let copies = driver.oneIn(4) ? 2 : 1; copies > 0; copies--) driver.send(batchOfCalls(group), sender);
+  }
+}
+
+/** Most are alike, so that they make runs. */
+function drawSubmissions(driver: StateDriver, rarity: number): readonly SingleCommand[] {
+  const usual = drawTask(driver, taskId('usual'), 2 * rarity);
+  return Array.from({ length: 2 + driver.below(4) }, (_, at) => {
+    const task = driver.maybe(8, driver.one(driver.state.tasks)?.id) ?? taskId(`job-${driver.state.index}-${at}`);
+    return driver.oneIn(4) ? drawTask(driver, task, rarity) : { ...usual, task, digest: task };
+  });
+}
+
+function drawReports(driver: StateDriver): readonly SingleCommand[] {
+  const report = driver.oneIn(4) ? ({ op: 'ReleaseTask' } as const) : ({ op: 'CompleteTask', result: '"done"' } as const);
+  return [...driver.state.tasks.held()]
+    .filter(() => !driver.oneIn(4))
+    .map(({ id, fence }) => ({ ...report, task: id, fence: fence - Number(driver.oneIn(6)), usage: driver.maybe(6, { usd: 0.25 }) }));
+}
+
+/**
+ * Requests for changes are repeated, meet a full queue, and arrive after their task was erased. Each revision must have
+ * one review, and wait for the author of the change.
+ */
+function drillReviews(driver: StateDriver): void {
+  const { state, kept } = driver;
+  const task = taskId('change');
+  const author = 'author';
+  put(driver, defaultQueue, { keepMs: 0, maxWaiting: 3 });
+  driver.send(job(task, { type: 'job-a' }));
+  const change = { task, createdIndex: state.index, queue: defaultQueue, swarm: undefined, commit: 'c', author };
+  const review = { op: 'ReviewChange', ...change, who: undefined, reason: 'why' } as const;
+  driver.send({ op: 'CancelTask', task });
+  for (let click = 0; click < 8; click++) {
+    if (driver.oneIn(3)) driver.send({ op: 'Tick' });
+    const revision = job(taskId(`revision-${driver.below(5)}`), { type: driver.pick(['job-a', 'job-a', 'job-b']) });
+    driver.send({ ...review, verdict: 'changes_requested', revisions: [revision] });
+    const asked = kept.flatMap((record) => (record.kind === 'review' ? [`${record.revision} for ${author}`] : [])).join();
+    const waiting = [...state.tasks].flatMap((each) => (each.id === task ? [] : [`${each.id} for ${namedAgentOf(each)}`])).join();
+    hold(asked === waiting, 'revisions-match-reviews', () => `the reviews name ${asked}, and the queue has ${waiting}`);
+  }
+  beginRoundTrip(state)();
+  driver.send({ op: 'EraseTasks', ids: [{ task }] });
+  const before = kept.length;
+  driver.send({ ...review, verdict: 'approved', revisions: [] });
+  hold(kept.length === before, 'erased-stays-erased', () => 'a review was kept after the erasure');
 }

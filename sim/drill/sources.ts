@@ -7,8 +7,8 @@ import { job } from '../clients/work/tenants.ts';
 import { checkIndexes } from '../invariants/tables/indexes.ts';
 import { beginRoundTrip } from '../invariants/tables/round-trip.ts';
 import { SourceChecker } from '../invariants/tables/source-checker.ts';
-import type { StateDriver } from './state-driver.ts';
 import { rowsLike } from './rows.ts';
+import type { StateDriver } from './state-driver.ts';
 
 const batch = taskId('night');
 /** Each has one worker, whose id is the repository's. */

@@ -1,17 +1,16 @@
 import { defined } from '../../src/core/assert.ts';
-import { type NodeId, nodeId } from '../../src/core/ids.ts';
+import { nodeId, type NodeId } from '../../src/core/ids.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { GossipMessage } from '../../src/gossip/messages.ts';
 import { createSealer } from '../../src/wire/gossip-batch.ts';
 import { decodeGossip } from '../../src/wire/gossip.ts';
+import { GossipLiar } from '../attacks/gossip-liar.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Trace } from '../trace.ts';
 import { hold } from '../violation.ts';
 import { GossipChecks } from './gossip-checks.ts';
-import { GossipLiar } from '../attacks/gossip-liar.ts';
 import type { GossipPlan, PlannedWrite } from './gossip-plan.ts';
 import { clusterTag, encodeMessage, type GossipListener, GossipProcess } from './gossip-process.ts';
-import { LightSignatures } from './light-signatures.ts';
 import { MergeChecker } from './merge-checker.ts';
 
 export interface GossipCounts {
@@ -254,5 +253,35 @@ export class GossipWorld implements GossipListener {
     // Advances the time even if no event is due.
     this.queue.after(untilMs * 1000 - this.queue.nowUs, () => {});
     while (this.queue.step(untilMs * 1000));
+  }
+}
+
+/**
+ * Cheap signatures for a simulated world. No member knows another's secret, so a checksum over the secret and the bytes
+ * suffices.
+ */
+class LightSignatures {
+  readonly #secrets = new Map<NodeId, number>();
+
+  sign(node: NodeId, bytes: Uint8Array): Uint8Array {
+    let a = this.#secretOf(node);
+    let b = 0x9e3779b9;
+    for (const byte of bytes) {
+      a = Math.imul(a ^ byte, 0x01000193);
+      b = (b + Math.imul(a, 0x85ebca6b)) ^ (a >>> 15);
+    }
+    const signature = new Uint8Array(64);
+    const view = new DataView(signature.buffer);
+    view.setInt32(0, a);
+    view.setInt32(4, b);
+    return signature;
+  }
+
+  isGenuine(node: NodeId, bytes: Uint8Array, signature: Uint8Array): boolean {
+    return this.sign(node, bytes).every((byte, i) => byte === signature[i]);
+  }
+
+  #secretOf(node: NodeId): number {
+    return this.#secrets.getOrInsertComputed(node, () => Math.imul(this.#secrets.size + 1, 0x5bd1e995));
   }
 }

@@ -1,8 +1,8 @@
-import { submission } from '../../src/client/arguments.ts';
 import { signBatch } from '../../src/byzantine/certificates/attestation.ts';
 import { encodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
 import { approval, endOfVote, type GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { configurationDigest, decodeSignedProposal } from '../../src/byzantine/encoding/encoding.ts';
+import { submission } from '../../src/client/arguments.ts';
 import { taskId, type TaskId } from '../../src/core/ids.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { forLog } from '../../src/node/votes/logged-vote-driver.ts';

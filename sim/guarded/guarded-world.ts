@@ -1,26 +1,30 @@
+import { decodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import { members } from '../../src/raft/configuration.ts';
+import type { Entry } from '../../src/raft/messages.ts';
+import { CertificateGuard, type CertificateGuardOptions, type Judged } from '../../src/replica/guarded/certificate-guard.ts';
 import { isVoteFrame } from '../../src/voting/vote-links.ts';
+import type { Voting } from '../../src/voting/voting.ts';
 import { isGossipFrame } from '../../src/wire/gossip.ts';
+import type { GuardedEntry } from '../../src/wire/guarded.ts';
 import { isPartitionFrame } from '../../src/wire/partition.ts';
 import { StatusLies } from '../attacks/status-lies.ts';
 import { CertifiedOnly } from '../invariants/approvals.ts';
 import { LoggedVotesHold } from '../invariants/logged-votes.ts';
 import { isBetrayed } from '../plan/plan.ts';
+import { hold } from '../violation.ts';
 import { buildOf } from '../world/build.ts';
 import type { Machine } from '../world/machine.ts';
 import { foundingOf } from '../world/node-process.ts';
 import { simulatedKeys } from '../world/simulated-keys.ts';
 import { World, type WorldOptions } from '../world/world.ts';
-import { ForgetfulMembersAbstain } from './abstention.ts';
 import { Askers } from './askers.ts';
+import { BallotsInTime } from './ballots-in-time.ts';
 import type { DeciderPorts } from './decider-ports.ts';
 import { Deciders } from './deciders.ts';
-import { BallotsInTime } from './ballots-in-time.ts';
-import { LyingGuard } from './lying-guard.ts';
-import { VoteChecker } from './vote-checker.ts';
 import { rules, Signers } from './signers.ts';
 import { changeAgain, endLoggedVotes, voteAgain } from './still-voting.ts';
+import { VoteChecker } from './vote-checker.ts';
 import { VoteLies } from './vote-lies.ts';
 
 const streams = { deciders: 11, lies: 14, askers: 1004 };
@@ -107,5 +111,55 @@ export class GuardedWorld {
     const all = members(replica.raft.configuration);
     if (isGossipFrame(frame)) return [...lies.status.aboutGossip(all, frame), frame];
     return isPartitionFrame(frame) ? [...lies.status.aboutAdverts(all, frame, !this.world.isHealed), frame] : [frame];
+  }
+}
+
+/**
+ * A member that has lost its records of an epoch in which it could vote takes no part in that epoch again, also after a
+ * restart (docs/guide/votes.md). A second ballot needs a rare history, but the permission to cast one shows at once.
+ */
+class ForgetfulMembersAbstain {
+  readonly #seen = new Map<NodeId, { readonly epoch: number; hasForgotten: boolean }>();
+
+  /** The member sends a frame of votes, so what it believes is durable. */
+  onSent(id: NodeId, { mayVote, configuration: { epoch } }: Voting): void {
+    const seen = this.#seen.get(id);
+    if (seen?.epoch !== epoch) {
+      if (mayVote) this.#seen.set(id, { epoch, hasForgotten: false });
+    } else if (seen.hasForgotten) hold(!mayVote, 'forgetful-members-abstain', () => `${id} may vote again in epoch ${epoch}`);
+    else seen.hasForgotten = !mayVote;
+  }
+}
+
+/**
+ * A guard that accepts every entry into the log while its node lies, both as leader and as follower. It still checks
+ * entries correctly when they are applied.
+ */
+class LyingGuard extends CertificateGuard {
+  readonly #lies: () => boolean;
+
+  constructor(options: CertificateGuardOptions, lies: () => boolean) {
+    super(options);
+    this.#lies = lies;
+  }
+
+  override refusalOf(...of: Parameters<CertificateGuard['refusalOf']>): ReturnType<CertificateGuard['refusalOf']> {
+    return this.#lies() ? undefined : super.refusalOf(...of);
+  }
+
+  override flawOf(...of: Parameters<CertificateGuard['flawOf']>): ReturnType<CertificateGuard['flawOf']> {
+    return this.#lies() ? undefined : super.flawOf(...of);
+  }
+
+  override admit(entry: GuardedEntry, changes: readonly Entry[]): Judged {
+    const judged = super.admit(entry, changes);
+    if (judged.ok || !this.#lies()) return judged;
+    const proposal = decodeCertificate(this.hashes, entry.certificate)?.proposal.id ?? '';
+    const { ts, certificate: _certificate, ...action } = entry;
+    return {
+      ok: true,
+      ts,
+      command: { ...action, proposal, payloadDigest: '', epoch: 0, proposer: 0, proposerSeq: 0, notAfterMs: Number.MAX_SAFE_INTEGER },
+    };
   }
 }

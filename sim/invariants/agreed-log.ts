@@ -1,4 +1,4 @@
-import { firstIndex } from '../../src/core/first-index.ts';
+import { firstIndex } from '../../src/core/collections.ts';
 import type { LogIndex, Term } from '../../src/core/ids.ts';
 import type { Configuration, Entry } from '../../src/raft/messages.ts';
 

@@ -4,10 +4,10 @@ import type { ClusterState } from '../../src/state/state.ts';
 import { defaultLimits } from '../../src/tasks/limits.ts';
 import type { TaskOptions } from '../../src/tasks/task-options.ts';
 import { isHeld, isTerminal, type TaskState } from '../../src/tasks/task.ts';
+import { submissionsIn } from '../model/queue-model.ts';
+import type { TaskEvent } from '../model/step-model.ts';
 import { hold } from '../violation.ts';
 import { type AppliedCommand, type Invariant, isRealState, type NodeView } from './invariant.ts';
-import type { TaskEvent } from '../model/step-model.ts';
-import { submissionsIn } from '../model/queue-model.ts';
 
 interface Runner {
   readonly race: Race;

@@ -1,8 +1,8 @@
 import type { LogIndex, NodeId, Term } from '../../src/core/ids.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
 import { isAsNew } from '../../src/raft/raft-log.ts';
-import { decodeRejoin } from '../../src/raft/rejoin.ts';
 import { isCertainLoss } from '../../src/raft/rejoin-state.ts';
+import { decodeRejoin } from '../../src/raft/rejoin.ts';
 import type { SaveBatch, StoredState } from '../../src/storage/store.ts';
 import { hold } from '../violation.ts';
 import type { Disk } from './disk.ts';

@@ -10,8 +10,8 @@ import { defaultSettings, type QueueSettings } from '../../src/tasks/queues.ts';
 import type { Rule } from '../../src/tasks/rule.ts';
 import type { TaskOptions } from '../../src/tasks/task-options.ts';
 import { indexOfFence, isFailure, isHeld, isTerminal, type TaskState } from '../../src/tasks/task.ts';
-import { StepModel, type StepState, isWrite, millionths } from './step-model.ts';
 import { RestModel } from './rest-model.ts';
+import { StepModel, type StepState, isWrite, millionths } from './step-model.ts';
 
 export type EventOf<Kind extends StateEvent['kind']> = Extract<StateEvent, { readonly kind: Kind }>;
 

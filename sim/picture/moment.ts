@@ -1,7 +1,7 @@
 import type { Mark } from '../trace.ts';
+import type { Lives } from './layout.ts';
 import { element, hint, picture, short, text } from './markup.ts';
 import type { HearingRow } from './matrix.ts';
-import type { Lives } from './layout.ts';
 import { termColour } from './style.ts';
 
 interface NodeMoment {

@@ -1,5 +1,5 @@
 import type { LogOutline } from '../../src/contract/log-comparison.ts';
-import { counted } from '../../src/core/words.ts';
+import { counted } from '../../src/core/text.ts';
 import type { RaftLogView } from '../../src/raft/raft-log.ts';
 import type { Plan } from '../plan/plan.ts';
 import type { RunResult, Verdict } from '../run.ts';

@@ -1,4 +1,4 @@
-import { dateAt } from '../../src/core/dates.ts';
+import { dateAt } from '../../src/core/time.ts';
 import { element, escape, gutterOf, hint, picture, short, shortName, text, widthOf } from './markup.ts';
 import { styleSheet, termColour } from './style.ts';
 import { drawTermSwatch } from './term-swatch.ts';

@@ -1,6 +1,6 @@
 import { copyBytes } from '../../src/core/bytes.ts';
 import type { Random } from '../../src/core/random.ts';
-import { byText } from '../../src/core/text-order.ts';
+import { byText } from '../../src/core/text.ts';
 import type { Operation } from '../../src/storage/engine.ts';
 import type { HistoryEngine, KeyedValue, KeyRange } from '../../src/storage/history-engine.ts';
 import { Damage } from '../../src/storage/storage-error.ts';

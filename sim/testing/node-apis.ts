@@ -11,10 +11,10 @@ import { reservationRoutes } from '../../src/api/routes/reservations.ts';
 import { scheduleRoutes } from '../../src/api/routes/schedules.ts';
 import { stepRoutes } from '../../src/api/routes/steps.ts';
 import { voteRoutes } from '../../src/api/routes/votes.ts';
-import type { Timers } from '../../src/core/clock.ts';
+import type { Timers } from '../../src/core/time.ts';
 import type { NodeService } from '../../src/node/service.ts';
-import { HttpApi } from '../clients/http-api.ts';
 import type { ClientNetworkParts } from '../clients/client-network.ts';
+import { HttpApi } from '../clients/http-api.ts';
 import type { World } from '../world/world.ts';
 
 const moreRoutes = [

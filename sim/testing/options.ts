@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { dayMs } from '../../src/core/dates.ts';
+import { dayMs } from '../../src/core/time.ts';
 import { maxNodes } from '../plan/plan.ts';
 import { readScript } from './script.ts';
 import { readTaskFile, type TaskFile } from './task-file.ts';

@@ -1,9 +1,9 @@
 import { drawGround, drawLane, drawPartition } from '../picture/lane.ts';
 import type { LaneLayout, Lives } from '../picture/layout.ts';
 import { element, gutterOf, hint, seconds, shortName, text, widthOf } from '../picture/markup.ts';
+import { definitions } from '../picture/run-lanes.ts';
 import { partitionsOf } from '../picture/spans.ts';
 import { styleSheet } from '../picture/style.ts';
-import { definitions } from '../picture/run-lanes.ts';
 import { drawTicks, workStyle } from '../picture/timeline.ts';
 import { cut, type Stretch } from './story.ts';
 import type { Trial } from './trial.ts';

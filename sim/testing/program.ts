@@ -1,9 +1,9 @@
 import type { QuorateClient } from '../../src/client/client.ts';
 import type { TaskDefinition } from '../../src/client/task-definition.ts';
-import type { TaskHandler, WorkerTask } from '../../src/client/worker/handler.ts';
-import { isTemporary } from '../../src/core/retry.ts';
 import { checkLimits } from '../../src/client/timers.ts';
+import type { TaskHandler, WorkerTask } from '../../src/client/worker/handler.ts';
 import { Worker } from '../../src/client/worker/worker.ts';
+import { isTemporary } from '../../src/core/retry.ts';
 import { runAt, type Place } from './ambient.ts';
 import { Life, type SharedParts } from './life.ts';
 import type { ProcessFault, StepMoment } from './script.ts';

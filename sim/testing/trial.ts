@@ -1,33 +1,40 @@
 import { clearTimeout, setTimeout } from 'node:timers';
+import { rememberSignatures } from '../../src/byzantine/certificates/member-crypto.ts';
+import { faultTolerance } from '../../src/byzantine/quorum.ts';
 import type { QuorateClient } from '../../src/client/client.ts';
-import { dayMs } from '../../src/core/dates.ts';
-import { flawOfResult } from '../../src/json-schema/schema-check.ts';
+import type { HttpAnswer, HttpInit } from '../../src/client/link/secure-fetch.ts';
+import { replyOf } from '../../src/client/link/stream-connection.ts';
 import { namePattern } from '../../src/core/ids.ts';
+import { isTemporaryCode } from '../../src/core/retry.ts';
+import { dayMs } from '../../src/core/time.ts';
+import { verifySignature } from '../../src/crypto/node.ts';
+import { flawOfResult } from '../../src/json-schema/schema-check.ts';
 import { type ResultChecker, refusalOfMisfit } from '../../src/node/work/result-gate.ts';
+import { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
+import { agentReasonOf, reasonsOf } from '../../src/tasks/gates/explain.ts';
+import { logbookOf, type Task } from '../../src/tasks/task.ts';
+import { decodeReplies } from '../../src/wire/stream.ts';
 import { ClientNetwork } from '../clients/client-network.ts';
 import { urlOf } from '../clients/people.ts';
+import { rules, Signers } from '../guarded/signers.ts';
 import type { Invariant } from '../invariants/invariant.ts';
 import { LoggedVotesHold } from '../invariants/logged-votes.ts';
 import type { Mark } from '../trace.ts';
-import { World } from '../world/world.ts';
+import { leaderOf } from '../world/leader-of.ts';
+import { World, type WorldOptions } from '../world/world.ts';
 import { Ambient, placeHere, type Place, RealWaitError } from './ambient.ts';
 import { Ballots } from './ballots.ts';
-import { electorateOf } from './electorate.ts';
-import { callersClient } from './callers-client.ts';
-import { nodeApisOf } from './node-apis.ts';
 import { Faults } from './faults.ts';
 import { replaceGlobals, wait } from './globals.ts';
 import type { SharedParts } from './life.ts';
-import { obstacleIn } from './obstacle.ts';
+import { nodeApisOf } from './node-apis.ts';
 import { millisecondsOf, type Settings } from './options.ts';
-import { retryingNetwork } from './retrying-network.ts';
 import { Program, type ProgramParts, workerOf } from './program.ts';
-import { TaskImport } from './task-import.ts';
 import { namesNodes, readFault, readScript, type Script } from './script.ts';
 import { Story, wordsOf } from './story.ts';
 import { type TaskFile, TaskFileError } from './task-file.ts';
+import { TaskImport } from './task-import.ts';
 import type { Duration, SimulatedTest, Simulation } from './types.ts';
-import { Unawaited } from './unawaited.ts';
 import { WallClocks } from './wall-clocks.ts';
 
 const checkResult: ResultChecker = ({ schema, result }, done) => done(refusalOfMisfit(flawOfResult(schema, result)));
@@ -365,3 +372,139 @@ const endsInTime = (job: Promise<unknown>): Promise<boolean> =>
     };
     job.then(end, end);
   });
+
+/**
+ * Stands for the client of the process that uses it. So do its parts, such as `kv`: a test may pass one to the code of
+ * its handlers, whose calls must then suffer the faults of their worker.
+ */
+const callersClient = (shape: QuorateClient, current: () => QuorateClient): QuorateClient =>
+  new Proxy(shape, {
+    get(_target, key) {
+      if (key === 'secrets') throw new Error('a simulated cluster keeps no secrets; give the handler a fake');
+      const client = current();
+      const value: unknown = Reflect.get(client, key);
+      if (typeof value === 'function') return key === 'constructor' ? value : value.bind(client);
+      if (key === 'surroundings' || !isPlain(value)) return value;
+      return new Proxy(value, { get: (_part, name): unknown => Reflect.get(Reflect.get(current(), key), name) });
+    },
+  });
+
+const isPlain = (value: unknown): value is object => value instanceof Object && Object.getPrototypeOf(value) === Object.prototype;
+
+/** All nodes of a run check the same few signatures. */
+const rememberedSignatures = 4096;
+
+interface Electorate {
+  /** The text of the cluster's `genesis.json`. */
+  readonly genesis: string;
+  readonly options: Pick<WorldOptions, 'ids' | 'guardOf' | 'signaturesOf'>;
+}
+
+/**
+ * The keys of a test's nodes. They sign with Ed25519, so that the test's code can verify certificates. Undefined if the
+ * nodes are too few for votes.
+ */
+function electorateOf(nodes: number): Electorate | undefined {
+  if (faultTolerance(nodes) === 0) return undefined;
+  const signers = new Signers(nodes, nodes);
+  const { ids, founding } = signers;
+  const verify = rememberSignatures(verifySignature, rememberedSignatures);
+  return {
+    genesis: JSON.stringify({ version: 1, clusterId: founding.cluster, members: ids.map((nodeId) => ({ nodeId })) }),
+    options: {
+      ids,
+      guardOf: () => new CertificateGuard({ rules: { ...rules, verify }, founding }),
+      signaturesOf: (id) => ({ verify, sign: (message) => signers.sign(id, message) }),
+    },
+  };
+}
+
+/** Says what an unfinished task waits for, and what a test can do about it. It prefers a child to its parent. */
+function obstacleIn(world: World, ts: number): string | undefined {
+  const state = leaderOf(world)?.state;
+  for (const { id, isSuspended, waits } of world.steps.stepModel.live) {
+    const task = state?.tasks.get(id);
+    const awaitsChildren = isSuspended && waits.every(({ kind }) => kind === 'join' || kind === 'race' || kind === 'call');
+    if (state === undefined || task === undefined || awaitsChildren) continue;
+    const [reason] = [...reasonsOf(state, task, ts), ...agentReasonOf(state, task, ts)];
+    if (reason !== undefined) return `${id}: ${reason.detail}${adviceOn(task, reason.gate)}`;
+  }
+  return undefined;
+}
+
+function adviceOn(task: Task, gate: string): string {
+  const wait = logbookOf(task).waits.findLast(({ kind }) => kind === 'signal');
+  if (gate === 'wait' && wait !== undefined)
+    return `; call client.tasks.signal('${task.id}', '${wait.names[0]}')${wait.untilTs === undefined ? '' : ', or skip() its timeout'}`;
+  if (gate === 'wait' && logbookOf(task).waits.some(({ kind }) => kind === 'vote')) return '; call ballots(), or skip() the time to vote';
+  if (gate === 'task-budget') return '; call client.tasks.setBudget()';
+  if (gate === 'time') return '; skip() that time';
+  return task.requires.includes('person') ? `; answer it with worker({ capabilities: ['person'] }).onTask('${task.type}', …)` : '';
+}
+
+const retryUs = 100_000;
+
+/**
+ * The network of the test's own client, which waits out faults. A node that can't serve looks like a lost connection,
+ * so the client tries again until its timeout. Otherwise each test would have to retry its own calls.
+ */
+const retryingNetwork = ({ network, queue, endpoints }: SharedParts): SharedParts['network'] => ({
+  connect(url) {
+    const socket = network.connect(url);
+    const emit = socket.emit.bind(socket);
+    socket.emit = (event: string, ...args: unknown[]) => {
+      if (event !== 'message' || !hasRefusal(args[0])) return emit(event, ...args);
+      socket.snap();
+      return true;
+    };
+    return socket;
+  },
+
+  async fetch(url: URL, init: HttpInit): Promise<HttpAnswer> {
+    for (let at = endpoints.indexOf(url.origin); !init.signal.aborted; at = (at + 1) % endpoints.length) {
+      const answer = await network.fetch(new URL(`${url.pathname}${url.search}`, endpoints[at]), init).catch(() => undefined);
+      if (answer !== undefined && answer.status !== 503 && answer.status !== 504) return answer;
+      await new Promise<void>((resolve) => queue.after(retryUs, resolve));
+    }
+    throw new Error('aborted');
+  },
+});
+
+const hasRefusal = (message: unknown): boolean =>
+  message instanceof Buffer &&
+  (decodeReplies(message) ?? []).some((reply) => {
+    const answer = reply[0] === 0 ? undefined : replyOf(reply);
+    return answer?.ok === false && isTemporaryCode(answer.failure.code, 'outage');
+  });
+
+/** A promise that knows if any code has asked for its result. `await` calls `then` of every subclass. */
+class Watched<T> extends Promise<T> {
+  static override readonly [Symbol.species] = Promise;
+  isAwaited = false;
+
+  // oxlint-disable-next-line unicorn/no-thenable -- it is a promise
+  override then<A = T, B = never>(
+    onValue?: ((value: T) => A | PromiseLike<A>) | null,
+    onError?: ((error: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.isAwaited = true;
+    return super.then(onValue, onError);
+  }
+}
+
+/** Finds a forgotten `await`. Without it no time passes, so a test would pass without having tested anything. */
+class Unawaited {
+  readonly #open = new Map<Watched<unknown>, string>();
+
+  watch<T>(name: string, wait: Promise<T>): Promise<T> {
+    const watched: Watched<T> = new Watched((resolve) => resolve(wait.finally(() => this.#open.delete(watched))));
+    this.#open.set(watched, name);
+    return watched;
+  }
+
+  /** @throws if a wait has not ended, and nothing awaits it. */
+  check(): void {
+    for (const [{ isAwaited }, name] of this.#open)
+      if (!isAwaited) throw new Error(`the test has ended before its ${name}(); write await ${name}(…)`);
+  }
+}

@@ -1,4 +1,4 @@
-import { dayMs } from '../../src/core/dates.ts';
+import { dayMs } from '../../src/core/time.ts';
 import { spanText } from '../../src/tasks/gates/gate.ts';
 import { isHeld, type Task } from '../../src/tasks/task.ts';
 import { startUnixMs } from '../world/machine-clock.ts';

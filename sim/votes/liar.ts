@@ -1,10 +1,10 @@
-import { abstain, bitmapOf, type ProposalFacts, type SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
-import type { MemberIndex } from '../../src/byzantine/epoch.ts';
-import type { ByzantineMessage, OutgoingStatement, StatementMessage } from '../../src/byzantine/messages.ts';
 import type { OfPhase, Statement, Vote } from '../../src/byzantine/agreement/statement.ts';
 import { valuesOf } from '../../src/byzantine/agreement/statement.ts';
+import { abstain, bitmapOf, type ProposalFacts, type SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
 import { tallyOf } from '../../src/byzantine/ballots/tally.ts';
 import { expired, type Value, type Witness } from '../../src/byzantine/ballots/witness.ts';
+import type { MemberIndex } from '../../src/byzantine/epoch.ts';
+import type { ByzantineMessage, OutgoingStatement, StatementMessage } from '../../src/byzantine/messages.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Forge } from './light-crypto.ts';
 

@@ -1,10 +1,10 @@
 import type { BatchSignature, SignedBallot, SignedExpiry } from '../../src/byzantine/ballots/ballot.ts';
 import type { Ballot, Expiry } from '../../src/byzantine/ballots/ballot.ts';
+import type { VoteCrypto, Outcome, Value } from '../../src/byzantine/ballots/witness.ts';
 import type { Digest } from '../../src/byzantine/digest.ts';
 import { digest } from '../../src/byzantine/digest.ts';
 import type { MemberIndex } from '../../src/byzantine/epoch.ts';
 import type { ProposalId } from '../../src/byzantine/proposal.ts';
-import type { VoteCrypto, Outcome, Value } from '../../src/byzantine/ballots/witness.ts';
 
 const signature: BatchSignature = { signature: new Uint8Array(0), index: 0, path: [] };
 

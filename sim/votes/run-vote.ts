@@ -1,12 +1,12 @@
+import { expired, split } from '../../src/byzantine/ballots/witness.ts';
 import { InvariantError } from '../../src/core/assert.ts';
 import { SeededRandom } from '../../src/core/random.ts';
-import { expired, split } from '../../src/byzantine/ballots/witness.ts';
 import { countEvaluations, type Evaluations, Violation } from '../violation.ts';
+import { FrameWorld } from './frames/frame-world.ts';
 import type { VotePlan, VoteSettings } from './vote-plan.ts';
 import { drawVotePlan } from './vote-plan.ts';
 import type { VoteCounts } from './vote-world.ts';
 import { VoteWorld } from './vote-world.ts';
-import { FrameWorld } from './frames/frame-world.ts';
 
 /**
  * The simulated part: the engine alone, or the node's driver with keys, encoding, frames and MACs. A run with frames

@@ -1,11 +1,11 @@
+import type { Outcome, Value, Witness } from '../../src/byzantine/ballots/witness.ts';
 import type { Certificate, Trust } from '../../src/byzantine/certificates/certificate.ts';
 import type { MemberIndex } from '../../src/byzantine/epoch.ts';
 import type { Evidence } from '../../src/byzantine/evidence.ts';
 import type { ByzantineMessage } from '../../src/byzantine/messages.ts';
 import type { DurableVoteState } from '../../src/byzantine/ready.ts';
-import type { Outcome, Value, Witness } from '../../src/byzantine/ballots/witness.ts';
-import { Agreement, SoundCertificate } from './invariants/decisions.ts';
 import { voteInvariants } from './invariants/all.ts';
+import { Agreement, SoundCertificate } from './invariants/decisions.ts';
 import type { VoteFacts, VoteInvariant } from './invariants/invariant.ts';
 
 /** Passes the actions of honest members in one vote to all its invariants. */

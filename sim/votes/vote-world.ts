@@ -1,16 +1,16 @@
 import type { ProposalFacts, SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
+import type { Outcome } from '../../src/byzantine/ballots/witness.ts';
 import type { MemberIndex } from '../../src/byzantine/epoch.ts';
 import type { OutgoingStatement } from '../../src/byzantine/messages.ts';
 import type { DurableVoteState, EngineReady } from '../../src/byzantine/ready.ts';
-import type { Outcome } from '../../src/byzantine/ballots/witness.ts';
 import type { Random } from '../../src/core/random.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Trace } from '../trace.ts';
 import type { Overheard } from './liar.ts';
 import { Liar } from './liar.ts';
+import { proposalNumber, LightCrypto } from './light-crypto.ts';
 import type { ProcessListener } from './member-process.ts';
 import { MemberProcess } from './member-process.ts';
-import { proposalNumber, LightCrypto } from './light-crypto.ts';
 import { VoteChecks } from './vote-checks.ts';
 import type { VotePlan } from './vote-plan.ts';
 import { membersOf } from './vote-plan.ts';

@@ -1,6 +1,6 @@
-import { maxBoot } from '../../src/gossip/dot.ts';
-import type { Random } from '../../src/core/random.ts';
 import type { NodeId, Term } from '../../src/core/ids.ts';
+import type { Random } from '../../src/core/random.ts';
+import { maxBoot } from '../../src/gossip/dot.ts';
 import { members } from '../../src/raft/configuration.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { nodeNoncePrefix } from '../../src/replica/requests/node-sessions.ts';

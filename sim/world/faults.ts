@@ -1,11 +1,11 @@
+import { layoutOf } from '../../src/node/members/genesis.ts';
 import { isAsNew } from '../../src/raft/raft-log.ts';
-import { newestVersion } from '../../src/state/versions.ts';
+import { floorVersion, newestVersion } from '../../src/state/versions.ts';
 import { disturbance, nagging, usurpation } from '../attacks/lies.ts';
 import { sendBackgroundTraffic } from '../clients/background-traffic.ts';
 import type { Action, AdminAction, Plan, Step, Target } from '../plan/plan.ts';
 import type { AttackKind } from './attackers.ts';
 import type { Machine } from './machine.ts';
-import { prefer } from './prefer.ts';
 import { beginInstall, finishUpgrade, upgradeStragglers } from './releases.ts';
 import { fromItsCopy, restoreLater } from './restore.ts';
 import type { World } from './world.ts';
@@ -476,4 +476,13 @@ export function resolve(world: World, targets: readonly Target[], taken: readonl
     }
   }
   return [...found];
+}
+
+/** Asks the leader, if there is one, to write a layout with these leaders. */
+function prefer(world: World, leaders: readonly string[]): undefined {
+  const { replica, api } = world.machine(world.leader ?? 0);
+  const layout = replica && api && layoutOf(replica.state, api.service.genesis());
+  // A node's service refuses the command until the upgrade is finished.
+  if (layout !== undefined && (replica?.state.version ?? 0) >= floorVersion)
+    replica?.requests.submit({ op: 'PutLayout', layout: { ...layout, leaders }, ifVersion: undefined }, undefined, undefined, () => {});
 }

@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/core/clock.ts';
+import type { Clock } from '../../src/core/time.ts';
 
 /** The time that correct clocks show when a run begins. */
 export const startUnixMs = 1_700_000_000_000;

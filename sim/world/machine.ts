@@ -1,13 +1,16 @@
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import type { NodeId } from '../../src/core/ids.ts';
+import type { Random, SeededRandom } from '../../src/core/random.ts';
 import type { PartitionState } from '../../src/partition/partition-state.ts';
+import { isVoter, members } from '../../src/raft/configuration.ts';
 import type { Position } from '../../src/raft/messages.ts';
 import { isCertainLoss } from '../../src/raft/rejoin-state.ts';
 import type { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { runRoutine } from '../../src/storage/routine.ts';
 import { nextBoot } from '../../src/storage/start-files.ts';
+import type { RaftStore } from '../../src/storage/store.ts';
 import type { Voting } from '../../src/voting/voting.ts';
 import type { NodeApi } from '../clients/people.ts';
 import type { EventQueue } from '../event-queue.ts';
@@ -16,15 +19,31 @@ import { HistoryDisk } from '../storage/history-disk.ts';
 import { DiskFailure, isDiskFailure, type OpenedDisk, type SimulatedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { hold } from '../violation.ts';
+import type { Build } from './build.ts';
 import type { noFaults } from './fault-counts.ts';
-import { isVouchedFor } from './vouching.ts';
 import { MachineClock } from './machine-clock.ts';
-import type { MachineParts } from './machine-parts.ts';
 import { ofOtherVersion } from './network.ts';
-import { NodeProcess, type ProcessParts } from './node-process.ts';
+import { NodeProcess, type NodeSettings, type ProcessParts } from './node-process.ts';
 import type { OlderCopy } from './older-copy.ts';
 import { Processor } from './processor.ts';
-import { delaySnapshots } from './slow-snapshots.ts';
+
+interface MachineParts {
+  readonly index: number;
+  readonly id: NodeId;
+  readonly settings: NodeSettings;
+  readonly earlier: Build | undefined;
+  readonly disk: SimulatedDisk;
+  readonly random: SeededRandom;
+  readonly partitionRandom: () => SeededRandom;
+  readonly gossipRandom: () => SeededRandom;
+  /** Draws how a disk fails. */
+  readonly crashRandom: Random;
+  /**
+   * Draws where a disk is damaged. Depends on the current time, so that a plan with one fault less still hits the same
+   * places with the others.
+   */
+  readonly damageRandom: (how: 'flip' | 'rewrite') => SeededRandom;
+}
 
 /** Time after which a supervisor restarts a process that ended. */
 const supervisorUs = 300_000;
@@ -526,4 +545,35 @@ export class Machine {
     if (this.#skew !== 0) this.restartAs(0);
     this.repairLog();
   }
+}
+
+/** Makes a node's own snapshots take longer. Meanwhile it applies entries, and may install a newer snapshot. */
+function delaySnapshots(store: RaftStore, processor: Processor, drawUs: () => number): void {
+  const save = store.saveSnapshot.bind(store);
+  store.saveSnapshot = (...args) => {
+    const delayUs = drawUs();
+    if (delayUs === 0) save(...args);
+    else processor.after(delayUs, () => save(...args));
+  };
+}
+
+interface VouchingWorld {
+  readonly machines: readonly { readonly id: NodeId; readonly replica: Replica | undefined }[];
+  readonly observer: Observer;
+  readonly isHealed: boolean;
+}
+
+const knowsVoter = (replica: Replica | undefined, node: NodeId): boolean =>
+  replica !== undefined && isVoter(replica.raft.configuration, node);
+
+/**
+ * True if a voter that the asker knows confirms the node as a voter. If each of those has been removed or has lost its
+ * log, an operator names a member once the faults are over, as with `start --join` (docs/operations.md).
+ */
+function isVouchedFor({ machines, observer, isHealed }: VouchingWorld, asker: Replica | undefined, node: NodeId): boolean {
+  const known = machines.filter(({ id }) => knowsVoter(asker, id));
+  if (known.some(({ replica }) => knowsVoter(replica, node))) return true;
+  const newest = observer.agreed.newestConfigurations.at(-1);
+  if (!isHealed || newest === undefined || !isVoter(newest, node)) return false;
+  return known.every(({ id, replica }) => id === asker?.id || !members(newest).includes(id) || replica?.raft.status().lastIndex === 0);
 }

@@ -2,12 +2,12 @@ import { followRoute } from '../../src/api/routes/follow.ts';
 import { historyRoutes } from '../../src/api/routes/history.ts';
 import { stepRoutes } from '../../src/api/routes/steps.ts';
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
-import type { Clock, Timers } from '../../src/core/clock.ts';
 import type { NodeId } from '../../src/core/ids.ts';
 import type { LogFields, Logger } from '../../src/core/logger.ts';
+import type { Clock, Timers } from '../../src/core/time.ts';
 import { type HistoryLimits, usualHistoryLimits } from '../../src/history/limits.ts';
-import type { Assembly } from '../../src/node/assembly.ts';
 import type { AssemblyOptions, AssemblyPorts } from '../../src/node/assembly-ports.ts';
+import type { Assembly } from '../../src/node/assembly.ts';
 import { ResourceMonitor } from '../../src/node/disk/resource-monitor.ts';
 import type { FoundingTerms } from '../../src/node/members/founding-gate.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
@@ -30,7 +30,6 @@ import type { OpenedDisk } from '../storage/simulated-disk.ts';
 import type { Trace } from '../trace.ts';
 import { bugIn } from '../violation.ts';
 import { type Build, buildOf, ownBuild } from './build.ts';
-import { historyLimitsOf } from './history-limits.ts';
 import { simulatedKeys } from './simulated-keys.ts';
 import { VirtualConnections } from './virtual-connections.ts';
 import { simulatedAgreementKey, simulatedHashes, simulatedSign, simulatedVerify } from './vote-keys.ts';
@@ -397,3 +396,25 @@ export class NodeProcess {
 /** JSON with the length of binary data in place of the data. */
 const shown = (value: object): string =>
   JSON.stringify(value, (_name, part: unknown) => (part instanceof Uint8Array ? `${part.length} bytes` : part));
+
+/** So small that a few hundred tasks fill many blocks and shelves. */
+export const tinyHistoryLimits: HistoryLimits = {
+  ...usualHistoryLimits,
+  maxBytes: 1_000_000,
+  sparedBytes: 10_000,
+  blockBytes: 3000,
+  blockRecords: 12,
+  shelfBlocks: 3,
+  buckets: 2,
+  flushMs: 1000,
+  flushBytes: 8000,
+  maxWaitingBytes: 200_000,
+  lookMs: 250,
+  retryMs: 2000,
+  fetchMs: 1000,
+  checkMs: 30_000,
+  maxExamined: 200,
+};
+
+/** Every third node has a quota that it soon reaches. */
+const historyLimitsOf = (node: number): HistoryLimits => (node % 3 === 2 ? { ...tinyHistoryLimits, maxBytes: 20_000 } : tinyHistoryLimits);

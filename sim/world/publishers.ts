@@ -6,8 +6,8 @@ import { registrationOf } from '../balance/bare-leader.ts';
 import { ValueClockChecks } from '../invariants/value-clocks.ts';
 import { ValueChecks } from '../invariants/values.ts';
 import type { Plan } from '../plan/plan.ts';
-import type { Machine } from './machine.ts';
 import { HeartbeatAgents } from './heartbeat-agents.ts';
+import type { Machine } from './machine.ts';
 import { streams } from './streams.ts';
 import type { World } from './world.ts';
 

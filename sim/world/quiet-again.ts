@@ -1,4 +1,4 @@
-import type { Sizes } from '../../src/core/sizes.ts';
+import type { Sizes } from '../../src/core/collections.ts';
 import type { Assembly } from '../../src/node/assembly.ts';
 import { members } from '../../src/raft/configuration.ts';
 import { People } from '../clients/people.ts';

@@ -1,16 +1,16 @@
-import { agentId, type NodeId, taskId } from '../../src/core/ids.ts';
-import type { Replica } from '../../src/replica/replica.ts';
 import { type Answer, failure } from '../../src/core/errors.ts';
+import { agentId, type NodeId, taskId } from '../../src/core/ids.ts';
 import type { MemberChange } from '../../src/raft/configuration-change.ts';
+import type { Replica } from '../../src/replica/replica.ts';
 import type { Command } from '../../src/state/commands.ts';
 import type { ResultValue } from '../../src/state/results.ts';
 import { newestVersion } from '../../src/state/versions.ts';
 import { People } from '../clients/people.ts';
 import { defaultTimeouts } from '../plan/plan.ts';
+import { hold } from '../violation.ts';
 import { leaderOf } from './leader-of.ts';
 import { install } from './releases.ts';
 import type { World } from './world.ts';
-import { hold } from '../violation.ts';
 
 type Done = (answer: Answer<unknown>) => void;
 

@@ -1,17 +1,20 @@
+import type { EpochRules } from '../../src/byzantine/certificates/epoch-chain.ts';
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
-import { type NodeId, nodeId } from '../../src/core/ids.ts';
+import type { Member } from '../../src/byzantine/epoch.ts';
+import { nodeId, type NodeId } from '../../src/core/ids.ts';
+import { majority } from '../../src/core/quorum.ts';
 import { SeededRandom } from '../../src/core/random.ts';
+import { nodeHashes } from '../../src/crypto/node.ts';
 import type { ResultChecker } from '../../src/node/work/result-gate.ts';
-import type { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
-import type { Liar } from '../attacks/liar.ts';
-import { StepsHold } from '../invariants/steps/all.ts';
-import { Attackers, type AttackKind } from './attackers.ts';
-import type { Build } from './build.ts';
-import { clientPortsOf } from './client-ports.ts';
-import { Triggers } from './triggers.ts';
-import { openGuard } from './open-guard.ts';
+import { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
 import type { Replica } from '../../src/replica/replica.ts';
+import type { Liar } from '../attacks/liar.ts';
 import { ClientHistory } from '../clients/client-history.ts';
+import { assertMicrotasksRun, runMicrotasks } from '../clients/microtasks.ts';
+import { People, type PeopleParts } from '../clients/people.ts';
+import { Rivals } from '../clients/rivals/rivals.ts';
+import { Teams } from '../clients/teams/teams.ts';
+import { Workload } from '../clients/workload.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Canary } from '../invariants/all.ts';
 import { OneCopy } from '../invariants/copies.ts';
@@ -19,36 +22,34 @@ import type { Invariant } from '../invariants/invariant.ts';
 import { leaseInvariants } from '../invariants/leases.ts';
 import { LocksGoInOrder } from '../invariants/locks.ts';
 import { Observer } from '../invariants/observer.ts';
-import { majority } from '../../src/core/quorum.ts';
 import { isQuorum } from '../invariants/quorums.ts';
 import { readInvariants } from '../invariants/reads.ts';
 import { ReleaseFacts } from '../invariants/releases.ts';
 import { EndedTasksStay } from '../invariants/retention.ts';
-import { sessionChecksOf, SessionsEnd } from '../invariants/sessions.ts';
 import type { ServiceQualityPorts } from '../invariants/service-quality.ts';
+import { sessionChecksOf, SessionsEnd } from '../invariants/sessions.ts';
+import { StepsHold } from '../invariants/steps/all.ts';
 import { WorkIsInOrder } from '../invariants/work/all.ts';
-import { noFaults } from './fault-counts.ts';
-import { Load } from './load.ts';
-import { Machine, type MachineWorld } from './machine.ts';
-import { startUnixMs } from './machine-clock.ts';
-import { foundingOf, type NodeSettings, settingsOf } from './node-process.ts';
-import { assertMicrotasksRun, runMicrotasks } from '../clients/microtasks.ts';
-import { People, type PeopleParts } from '../clients/people.ts';
-import { Teams } from '../clients/teams/teams.ts';
-import { Rivals } from '../clients/rivals/rivals.ts';
-import { VirtualNetwork } from './network.ts';
-import { Operator } from './operator.ts';
-import { AutopilotChecker } from './autopilot-checker.ts';
-import { planInvariants } from './plan-invariants.ts';
 import { calmDisk, type AdminAction, isBetrayed, isUsual, type Plan } from '../plan/plan.ts';
 import { linksBetween } from '../plan/regions.ts';
 import { LevelDisk } from '../storage/level-disk.ts';
 import { MemoryDisk } from '../storage/memory-disk.ts';
+import { type Listeners, Trace } from '../trace.ts';
+import { Attackers, type AttackKind } from './attackers.ts';
+import { AutopilotChecker } from './autopilot-checker.ts';
+import type { Build } from './build.ts';
+import { clientPortsOf } from './client-ports.ts';
+import { noFaults } from './fault-counts.ts';
+import { Load } from './load.ts';
+import { startUnixMs } from './machine-clock.ts';
+import { Machine, type MachineWorld } from './machine.ts';
+import { VirtualNetwork } from './network.ts';
+import { foundingOf, type NodeSettings, settingsOf } from './node-process.ts';
+import { Operator } from './operator.ts';
+import { planInvariants } from './plan-invariants.ts';
 import { streams } from './streams.ts';
 import { TlaTrace } from './tla-trace.ts';
-import { FaultWindow } from './fault-window.ts';
-import { type Listeners, Trace } from '../trace.ts';
-import { Workload } from '../clients/workload.ts';
+import { Triggers } from './triggers.ts';
 
 export interface WorldOptions extends Listeners {
   readonly seed: number;
@@ -527,4 +528,57 @@ export class World implements MachineWorld {
     if (this.#liars.has(id) && !this.canGoOn(this.indices)) this.noteFault(0);
     this.onElected?.(index);
   }
+}
+
+/** Time that the effects of a fault, such as an election, may outlast it. */
+const aftermathUs = 5_000_000;
+// After three losses in ten seconds, a link may stay down for ten more (`src/core/links.ts`). Meanwhile leaders move
+// and clients are sent to other nodes.
+const flapFaults = 3;
+const flapWindowUs = 10_000_000;
+const flapHoldUs = 10_000_000;
+
+/** Knows until when the faults of a world may have an effect. */
+class FaultWindow {
+  /** End of the last fault that has begun. */
+  #untilUs = 0;
+  /** When the latest faults began. */
+  #beganUs: readonly number[] = [];
+  /** True while only a core has healed. */
+  #isCutOff = false;
+
+  begin(nowUs: number, forMs: number): void {
+    this.#beganUs = [...this.#beganUs.filter((us) => nowUs - us < flapWindowUs), nowUs];
+    this.#lastUntil(nowUs + Math.max(forMs * 1000, this.#beganUs.length < flapFaults ? 0 : flapHoldUs));
+  }
+
+  /** The world ends its faults, for all nodes or only for a core. */
+  heal(nowUs: number, isWhole: boolean): void {
+    this.#lastUntil(nowUs);
+    this.#isCutOff = !isWhole;
+  }
+
+  get overUs(): number {
+    return this.#untilUs + aftermathUs;
+  }
+
+  areOverAt(us: number): boolean {
+    return !this.#isCutOff && us > this.overUs;
+  }
+
+  #lastUntil(untilUs: number): void {
+    this.#untilUs = Math.max(this.#untilUs, untilUs);
+  }
+}
+
+const keyOf = (node: NodeId): Uint8Array => nodeHashes.sha256(new TextEncoder().encode(node));
+
+const rules: EpochRules = { hashes: nodeHashes, verify: () => false, keyOf, guardMembership: false };
+
+/**
+ * The guard of a cluster whose members change without certificates. Its keys are only names, and `simulatedKeys` signs.
+ */
+export function openGuard(founders: readonly NodeId[]): CertificateGuard {
+  const members = founders.toSorted().map((nodeId): Member => ({ nodeId, ed25519PublicKey: keyOf(nodeId) }));
+  return new CertificateGuard({ rules, founding: { cluster: 'simulated', epoch: 0, members, previous: undefined, kindsVersion: 1 } });
 }

@@ -1,7 +1,7 @@
 import { timingSafeEqual } from 'node:crypto';
-import type { Clock } from '../core/clock.ts';
-import { systemClock } from '../core/system-time.ts';
 import { type Failure, failure, QuorateError } from '../core/errors.ts';
+import { systemClock } from '../core/system-time.ts';
+import type { Clock } from '../core/time.ts';
 import { Budgets } from '../intake/budgets.ts';
 import { hashOf } from '../node/client-token.ts';
 import type { Interruption, NodeService } from '../node/service.ts';

@@ -3,11 +3,11 @@ import type { submittedAnswer, taskChangeAnswer } from '../contract/answers/task
 import { requestParts } from '../contract/requests/parts.ts';
 import type { TaskRequest } from '../contract/requests/tasks.ts';
 import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
-import { drawnId, hashedPart } from '../core/cell.ts';
 import { defined } from '../core/assert.ts';
-import { dayMs } from '../core/dates.ts';
+import { drawnId, hashedPart } from '../core/cell.ts';
 import { type Failure, failure, isDefinite, QuorateError } from '../core/errors.ts';
 import { type TaskId, taskId } from '../core/ids.ts';
+import { dayMs } from '../core/time.ts';
 import type { Interruption, NodeService } from '../node/service.ts';
 import { maxDelayMs, maxPayloadLength } from '../state/bounds.ts';
 import type { CommandOf, SingleCommand } from '../state/commands.ts';

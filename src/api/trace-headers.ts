@@ -1,6 +1,4 @@
-import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
-import { validTraceparent } from '../core/traceparent.ts';
-import { fittingTracestate } from '../core/tracestate.ts';
+import { baggagePattern, fittingTracestate, maxBaggageLength, validTraceparent } from '../core/trace-headers.ts';
 import { maxNameLength } from '../state/bounds.ts';
 import type { TaskOptions } from '../tasks/task-options.ts';
 

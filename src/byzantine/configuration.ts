@@ -1,7 +1,7 @@
 import { isName, nodeId } from '../core/ids.ts';
-import { byText } from '../core/text-order.ts';
-import { type EpochConfiguration, maxMembers, type Member } from './epoch.ts';
+import { byText } from '../core/text.ts';
 import { publicKeyOf } from './encoding/peer-id.ts';
+import { type EpochConfiguration, maxMembers, type Member } from './epoch.ts';
 import { proposalLimits } from './proposal.ts';
 
 /** The version of the list of kinds in a new cluster. */

@@ -1,4 +1,10 @@
 import { Agreement } from './agreement/agreement.ts';
+import type { Statement } from './agreement/statement.ts';
+import { contradictionIn, firstStatement, isNewer, regressionOf, valuesOf } from './agreement/statement.ts';
+import { ViewTimers } from './agreement/timers.ts';
+import { Witnesses } from './agreement/witnesses.ts';
+import type { BallotVerdict } from './ballots/ballot-box.ts';
+import { BallotBox, ignored, rejected, taken } from './ballots/ballot-box.ts';
 import {
   type Ballot,
   bitmapOf,
@@ -11,8 +17,7 @@ import {
   type SignedBallot,
   type SignedExpiry,
 } from './ballots/ballot.ts';
-import type { BallotVerdict } from './ballots/ballot-box.ts';
-import { BallotBox, ignored, rejected, taken } from './ballots/ballot-box.ts';
+import type { VoteCrypto, Value, Witness } from './ballots/witness.ts';
 import type { MemberIndex } from './epoch.ts';
 import type { Evidence } from './evidence.ts';
 import type { ByzantineMessage, OutgoingStatement, StatementMessage } from './messages.ts';
@@ -20,11 +25,6 @@ import type { Peer } from './peers.ts';
 import { VotePeers } from './peers.ts';
 import { faultTolerance } from './quorum.ts';
 import type { DurableVoteState, EngineReady } from './ready.ts';
-import type { Statement } from './agreement/statement.ts';
-import { contradictionIn, firstStatement, isNewer, regressionOf, valuesOf } from './agreement/statement.ts';
-import { ViewTimers } from './agreement/timers.ts';
-import type { VoteCrypto, Value, Witness } from './ballots/witness.ts';
-import { Witnesses } from './agreement/witnesses.ts';
 
 /**
  * Fraction of the view timeout after which unanswered messages are sent again, so that a retry comes before the

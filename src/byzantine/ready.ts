@@ -1,9 +1,9 @@
-import type { Ballot, Expiry, SignedBallot, SignedExpiry } from './ballots/ballot.ts';
-import type { Evidence } from './evidence.ts';
-import type { OutgoingStatement } from './messages.ts';
 import type { Statement } from './agreement/statement.ts';
 import { firstStatement } from './agreement/statement.ts';
+import type { Ballot, Expiry, SignedBallot, SignedExpiry } from './ballots/ballot.ts';
 import type { Value, Witness } from './ballots/witness.ts';
+import type { Evidence } from './evidence.ts';
+import type { OutgoingStatement } from './messages.ts';
 
 /** The state of a vote that a member must keep on disk. A member that lost it must not vote again in this epoch. */
 export interface DurableVoteState {

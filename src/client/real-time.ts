@@ -1,6 +1,6 @@
 import { uptime } from 'node:os';
-import type { Timers } from '../core/clock.ts';
 import { systemClock, systemTimers } from '../core/system-time.ts';
+import type { Timers } from '../core/time.ts';
 
 /** How far the wall clock must have moved against the monotonic one before the machine may have slept. */
 const jumpMs = 500;

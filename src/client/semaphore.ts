@@ -1,4 +1,4 @@
-import type { Timers } from '../core/clock.ts';
+import type { Timers } from '../core/time.ts';
 import { limit } from './timers.ts';
 
 /** Limits concurrent requests to `max`, because each takes a connection. The other requests wait in order. */

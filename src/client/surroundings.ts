@@ -1,14 +1,14 @@
 import { randomFillSync } from 'node:crypto';
 import { hostname } from 'node:os';
 import { promiseHooks } from 'node:v8';
-import { takeBackRequire } from './link/lent-require.ts';
 import { type ClientOptions, WebSocket } from 'ws';
-import type { Timers } from '../core/clock.ts';
+import type { Timers } from '../core/time.ts';
 import type { StreamSocket } from '../wire/stream.ts';
-import type { TaskHandler } from './worker/handler.ts';
+import { takeBackRequire } from './link/lent-require.ts';
 import { type HttpAnswer, type HttpInit, secureFetch } from './link/secure-fetch.ts';
 import { realTime } from './real-time.ts';
 import type { ClientTls } from './types.ts';
+import type { TaskHandler } from './worker/handler.ts';
 
 takeBackRequire();
 

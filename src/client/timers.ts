@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
-import { onAbort } from '../core/abort-jobs.ts';
-import type { Timers } from '../core/clock.ts';
+import { onAbort } from '../core/abort-signals.ts';
 import { failure, type Failure, QuorateError } from '../core/errors.ts';
+import type { Timers } from '../core/time.ts';
 
 export interface Limits {
   /** Aborts the wait. A request that was sent may still take effect. */

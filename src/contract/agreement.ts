@@ -1,4 +1,4 @@
-import { canonical } from '../core/canonical-json.ts';
+import { canonical } from '../core/json-value.ts';
 
 // The words and the table with which the CLI and the dashboard show a race with `agree`.
 

@@ -1,6 +1,6 @@
-import { nearest } from '../core/edit-distance.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import type { JsonSchema } from '../core/schema-fields.ts';
+import { nearest } from '../core/text.ts';
 
 const schemasByType: ReadonlyMap<string, JsonSchema> = new Map<string, JsonSchema>([
   ...['text', 'string', 'str'].map((name) => [name, { type: 'string' }] as const),

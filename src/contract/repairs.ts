@@ -1,4 +1,4 @@
-import { counted } from '../core/words.ts';
+import { counted } from '../core/text.ts';
 
 /** The parts of a heal's report that say what it has repaired. Of most lists only the length matters. */
 export interface Repairs {

@@ -1,5 +1,5 @@
 import { isObject } from '../core/object-of.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import { renderTemplate } from './template.ts';
 
 const showsIndex = (prompt: string | undefined): boolean =>

@@ -1,5 +1,5 @@
 import { failure, QuorateError } from '../core/errors.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import type { EndTally, HistoryStats } from './history-stats.ts';
 
 export const noEnds: Readonly<EndTally> = {

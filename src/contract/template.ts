@@ -1,6 +1,6 @@
-import { nearest } from '../core/edit-distance.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { isObject } from '../core/object-of.ts';
+import { nearest } from '../core/text.ts';
 
 // A task's prompt is a template with `{{column}}` for each cell. `sdk/quorate/_prompts.py` renders it alike.
 

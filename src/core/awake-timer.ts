@@ -1,4 +1,4 @@
-import type { Timers } from './clock.ts';
+import type { Timers } from './time.ts';
 
 // No time limit counts a pause of the machine (docs/decisions/0076-pauses.md).
 

@@ -1,10 +1,10 @@
-import { noBroadcastsCapability } from './broadcast.ts';
 import { type Cell, drawnId } from './cell.ts';
 import { isName } from './ids.ts';
 import { commandCapability, instructionCapabilities, modelCapability } from './instructions.ts';
 import { isLandingCapability } from './landing.ts';
-import { shellWord } from './shell-word.ts';
+import { noBroadcastsCapability } from './reserved-names.ts';
 import { isRepositoryCapability } from './source.ts';
+import { shellWord } from './text.ts';
 
 // The words of steps that nodes, clients and tools share (docs/guide/steps.md).
 

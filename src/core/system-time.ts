@@ -1,5 +1,5 @@
 import type { TimeSource } from './awake-timer.ts';
-import type { Clock, Timers } from './clock.ts';
+import type { Clock, Timers } from './time.ts';
 
 /** The global is a getter, which takes as long as reading the clock. */
 const { performance } = globalThis;

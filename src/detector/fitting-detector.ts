@@ -1,5 +1,5 @@
-import { directMembers } from '../core/direct-members.ts';
 import type { NodeId } from '../core/ids.ts';
+import { directMembers } from '../core/links.ts';
 import type { Detector } from './detector.ts';
 import { LinkDetector, type LinkDetectorOptions } from './link-detector.ts';
 import { Swim, type SwimOptions } from './swim.ts';

@@ -1,4 +1,4 @@
-import { empty } from '../core/empty.ts';
+import { empty } from '../core/collections.ts';
 import type { NodeId } from '../core/ids.ts';
 import { type Random, sample } from '../core/random.ts';
 import type { Detector, DetectorReady, LinkChange, Loss } from './detector.ts';

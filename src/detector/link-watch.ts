@@ -1,5 +1,5 @@
-import { flapHoldMs, flapLosses, withLoss } from '../core/flapping.ts';
 import type { NodeId } from '../core/ids.ts';
+import { flapHoldMs, flapLosses, withLoss } from '../core/links.ts';
 import { PhiAccrual } from './phi-accrual.ts';
 
 /**

@@ -1,9 +1,9 @@
 import { FatalTaskError } from '../client/index.ts';
 import { shortenedText } from '../client/worker/outcome.ts';
-import type * as Validator from '../json-schema/schema-check.ts';
 import { plainTextOf } from '../contract/prompt.ts';
 import { messageOf } from '../core/errors.ts';
 import { parseJson } from '../core/parse-json.ts';
+import type * as Validator from '../json-schema/schema-check.ts';
 import type { Driver, Workspace } from './drivers/driver.ts';
 import type { Execution } from './execution/execution.ts';
 

@@ -1,11 +1,11 @@
 import { setMaxListeners } from 'node:events';
 import type { TaskHandler } from '../client/index.ts';
+import { SecretValues } from '../process/secret-values.ts';
 import { checkedAnswer, loadValidator } from './checked-answer.ts';
 import type { Driver } from './drivers/driver.ts';
 import { type Execution, executionHandler } from './execution/execution.ts';
 import type { ExecutorHost } from './execution/host.ts';
 import type { ResultRules } from './execution/result.ts';
-import { SecretValues } from '../process/secret-values.ts';
 
 export interface ExecutorOptions
   extends Pick<ExecutorHost, 'client' | 'env'>,

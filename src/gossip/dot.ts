@@ -1,5 +1,5 @@
 import type { NodeId } from '../core/ids.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 
 /**
  * Identifies one write of one node. The counter is `boot * 2^32 + number`, so a node that remembers only its count of

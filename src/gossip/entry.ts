@@ -1,6 +1,6 @@
 import { copyBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import { covers, type Dot, isSameDot, joinVectors, type VersionVector } from './dot.ts';
 import { gossipLimits } from './limits.ts';
 

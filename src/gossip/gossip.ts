@@ -1,5 +1,5 @@
-import { BoundedMap } from '../core/bounded-map.ts';
 import { assert } from '../core/assert.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Random } from '../core/random.ts';
 import { type Budgets, prices } from '../intake/budgets.ts';
@@ -9,7 +9,6 @@ import { bootOf, counterOf, type Dot, heldOf, maxBoot, numberOf } from './dot.ts
 import { type GossipEntry, type Sibling, type WriterRole, write } from './entry.ts';
 import { HybridClock } from './hybrid-clock.ts';
 import { gossipLimits } from './limits.ts';
-import { KnownMembers } from './known-members.ts';
 import type { BatchMessage, DeltaMessage, DigestMessage, GossipMessage, OutgoingGossip, Range } from './messages.ts';
 import { batchId, FlushPace, UpdateOutbox } from './outbox.ts';
 import type { GossipReady, GossipVerdict } from './ready.ts';
@@ -509,3 +508,29 @@ export class Gossip {
 }
 
 const taken: GossipVerdict = { type: 'taken' };
+
+/** The members according to this node's log. */
+export class KnownMembers {
+  /** The log index of the configuration. Messages carry it, because nodes of release 1.3.0 and earlier read it. */
+  epoch = 0;
+  #members: ReadonlyMap<NodeId, NodeId> = new Map();
+
+  readonly has = (node: NodeId): boolean => this.#members.has(node);
+
+  /**
+   * Returns the stored string of a member's id. V8 compares that string by identity, but a decoded copy by its
+   * characters.
+   */
+  interned(node: NodeId): NodeId {
+    return this.#members.get(node) ?? node;
+  }
+
+  without(self: NodeId): NodeId[] {
+    return [...this.#members.keys()].filter((member) => member !== self);
+  }
+
+  set(members: readonly NodeId[], epoch: number): void {
+    this.#members = new Map(members.map((node) => [node, node]));
+    this.epoch = epoch;
+  }
+}

@@ -1,4 +1,4 @@
-import { firstIndex } from '../core/first-index.ts';
+import { firstIndex } from '../core/collections.ts';
 
 /**
  * The keys that hold the current values of one stream, by the counters of those values. Nearly all values arrive in the

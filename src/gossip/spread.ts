@@ -1,5 +1,5 @@
-import { directMembers } from '../core/direct-members.ts';
 import type { NodeId } from '../core/ids.ts';
+import { directMembers } from '../core/links.ts';
 import { type Random, sample } from '../core/random.ts';
 
 /** The settings for spreading batches over direct links. */

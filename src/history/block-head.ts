@@ -1,5 +1,4 @@
-import { addToCount } from '../core/counts.ts';
-import { streaksOf } from '../core/streaks.ts';
+import { addToCount, streaksOf } from '../core/collections.ts';
 import { asText } from '../state/snapshot/snapshot-fields.ts';
 import { type Block, sortOf, sortsOf, type TimedStretch } from '../wire/history-block.ts';
 import { continuesRun, unpackFields } from '../wire/history-runs.ts';

@@ -1,15 +1,13 @@
 import { emptyBytes } from '../core/bytes.ts';
-import type { Timers } from '../core/clock.ts';
-import { firstIndex } from '../core/first-index.ts';
+import { firstIndex, streaksOf } from '../core/collections.ts';
 import type { LogIndex } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
-import { streaksOf } from '../core/streaks.ts';
+import type { Timers } from '../core/time.ts';
 import type { Operation } from '../storage/engine.ts';
 import type { HistoryEngine, KeyedValue } from '../storage/history-engine.ts';
 import { call, type Routine } from '../storage/routine.ts';
 import { Damage } from '../storage/storage-error.ts';
 import type { RecordPosition } from '../tasks/history-records.ts';
-import { floorCauses, type HistoryFloor } from '../wire/history.ts';
 import {
   type Block,
   groupsOf,
@@ -22,6 +20,7 @@ import {
   unpackHistory,
 } from '../wire/history-block.ts';
 import { unpackFields } from '../wire/history-runs.ts';
+import { floorCauses, type HistoryFloor } from '../wire/history.ts';
 import { pack } from '../wire/pack.ts';
 import { type BlockHead, decodeBlockHead, encodeBlockHead, headOfBlock, joinedHeads } from './block-head.ts';
 import { KeyIndex } from './key-index.ts';

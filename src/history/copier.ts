@@ -1,12 +1,12 @@
 import type { NodeId } from '../core/ids.ts';
 import { type Routine, runRoutine } from '../storage/routine.ts';
-import type { HistoryCoverage } from '../wire/history.ts';
 import type { RecordStretch } from '../wire/history-block.ts';
+import type { HistoryCoverage } from '../wire/history.ts';
 import { gapsAt } from './coverage.ts';
 import type { HistoryExchange } from './exchange.ts';
+import type { HistoryWriter } from './history-writer.ts';
 import type { HistoryContext } from './ports.ts';
 import { overlapsOf } from './stretches.ts';
-import type { HistoryWriter } from './history-writer.ts';
 
 type Phase = { readonly is: 'idle' | 'copying' | 'stopped' } | { readonly is: 'resting'; readonly untilMs: number };
 

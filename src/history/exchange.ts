@@ -1,5 +1,6 @@
 import type { NodeId } from '../core/ids.ts';
 import { type Routine, runRoutine } from '../storage/routine.ts';
+import { type Block, decodeBlock, encodeBlock, type RecordStretch } from '../wire/history-block.ts';
 import {
   decodeHistoryFrame,
   encodeHistoryFrame,
@@ -8,10 +9,9 @@ import {
   type HistoryQuestion,
   type HistoryReply,
 } from '../wire/history.ts';
-import { type Block, decodeBlock, encodeBlock, type RecordStretch } from '../wire/history-block.ts';
 import { coverageAt, lastBlockIn } from './coverage.ts';
-import type { HistoryContext } from './ports.ts';
 import type { HistoryWriter } from './history-writer.ts';
+import type { HistoryContext } from './ports.ts';
 
 /** The questions and answers between the histories of two nodes. */
 export class HistoryExchange {

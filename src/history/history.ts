@@ -1,20 +1,20 @@
-import { addToCount } from '../core/counts.ts';
+import { addToCount } from '../core/collections.ts';
 import type { NodeId } from '../core/ids.ts';
 import { call, type Routine } from '../storage/routine.ts';
 import { Damage } from '../storage/storage-error.ts';
 import type { HistoryRecord } from '../tasks/history-records.ts';
-import type { HistoryCoverage } from '../wire/history.ts';
 import type { RecordStretch, TimedStretch } from '../wire/history-block.ts';
+import type { HistoryCoverage } from '../wire/history.ts';
 import { mostCounted } from './block-head.ts';
 import { BlockStore } from './block-store.ts';
 import { Copier } from './copier.ts';
 import { coverageAt, coveredBy, gapsAt } from './coverage.ts';
 import { Drafts } from './drafts.ts';
 import { HistoryExchange } from './exchange.ts';
+import { HistoryWriter } from './history-writer.ts';
 import type { HistoryContext, HistoryPorts } from './ports.ts';
 import type { Gap } from './queries.ts';
 import { overlapsOf } from './stretches.ts';
-import { HistoryWriter } from './history-writer.ts';
 
 export interface HistoryStatus {
   /** With the records that are not written yet. */

@@ -1,5 +1,5 @@
-import type { Clock, Timers } from '../core/clock.ts';
 import type { NodeId } from '../core/ids.ts';
+import type { Clock, Timers } from '../core/time.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { BlockStore, BlockStoreParts } from './block-store.ts';
 import type { Drafts } from './drafts.ts';

@@ -1,5 +1,5 @@
+import type { Clock } from '../core/time.ts';
 import { type BucketLimits, TokenBucket } from '../core/token-bucket.ts';
-import type { Clock } from '../core/clock.ts';
 
 /**
  * Prices of what a member can make this node do, in microseconds. They are constants and no measurements, so that a

@@ -1,4 +1,4 @@
-import type { Clock } from '../core/clock.ts';
+import type { Clock } from '../core/time.ts';
 import { type Budgets, priceOf } from './budgets.ts';
 import { FairQueue } from './fair-queue.ts';
 

@@ -1,4 +1,4 @@
-import type { Timers } from '../core/clock.ts';
+import type { Timers } from '../core/time.ts';
 import { TurnMeter } from './turn-meter.ts';
 
 /** Time that all connections together may take for what they read in one turn of the event loop. */

@@ -1,6 +1,6 @@
-import type { Timers } from '../core/clock.ts';
-import { SharedCapacity, CapacityShare } from './shared-capacity.ts';
+import type { Timers } from '../core/time.ts';
 import { type ClientTurns, FairTurns } from './fair-turns.ts';
+import { SharedCapacity, CapacityShare } from './shared-capacity.ts';
 
 /**
  * Limit on new sessions of all streams of a node between two pings: a quarter of what the cluster keeps, so that no

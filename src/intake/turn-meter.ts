@@ -1,4 +1,4 @@
-import type { Timers } from '../core/clock.ts';
+import type { Timers } from '../core/time.ts';
 
 /** Sums up the work in one turn of the event loop, and says when that turn is over. An idle meter sets no timer. */
 export class TurnMeter {

@@ -1,10 +1,10 @@
+import { createContext, Script } from 'node:vm';
 import { Ajv, type ErrorObject, type Options } from 'ajv';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
 import { BoundedMap } from '../core/bounded-map.ts';
 import { messageOf } from '../core/errors.ts';
 import { linearPattern } from './linear-pattern.ts';
-import { withinTime } from './time-limit.ts';
 
 /**
  * Returns what is wrong with a value, in words from which a model can correct it.
@@ -73,4 +73,28 @@ const options: Options = {
 function flawText({ instancePath, message, params }: ErrorObject): string {
   const detail: unknown = params['allowedValues'] ?? params['allowedValue'] ?? params['additionalProperty'];
   return `${instancePath.slice(1) || 'the answer'} ${message}${detail === undefined ? '' : `: ${JSON.stringify(detail)}`}`;
+}
+
+const scope: { work?: () => void } = createContext({});
+const call = new Script('work()');
+
+/**
+ * Runs synchronous work without side effects. Returns undefined if that takes more than so much processor time. Only
+ * `node:vm` can interrupt a regular expression, and its timeout counts wall-clock time. So on a busy or sleeping
+ * machine, the work begins again with more time.
+ */
+function withinTime<Value>(limitMs: number, work: () => Value): { readonly value: Value } | undefined {
+  let outcome: { readonly value: Value } | undefined;
+  scope.work = () => void (outcome = { value: work() });
+  for (let timeout = 2 * limitMs; ; timeout *= 2) {
+    const before = process.threadCpuUsage();
+    try {
+      call.runInContext(scope, { timeout });
+      return outcome;
+    } catch (error) {
+      if (Reflect.get(Object(error), 'code') !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
+      const { user, system } = process.threadCpuUsage(before);
+      if (user + system >= 1000 * limitMs) return undefined;
+    }
+  }
 }

@@ -2,8 +2,8 @@ import * as z from 'zod';
 import { BoundedMap } from '../core/bounded-map.ts';
 import { type Failure, failure, type FailureCode, QuorateError } from '../core/errors.ts';
 import { isTemporary } from '../core/retry.ts';
+import { counted } from '../core/text.ts';
 import type { TraceHeaders } from '../core/trace-headers.ts';
-import { counted } from '../core/words.ts';
 import { Asker, hasCode, type McpCluster, unless } from './cluster.ts';
 import { handleOf, textInHandle } from './handles.ts';
 import type { Inboxes } from './inbox.ts';
@@ -11,8 +11,8 @@ import { meantArguments } from './meant-arguments.ts';
 import { boundedOutcome, jsonBytesOf, maxToolResultBytes, partOfOutcome } from './parts.ts';
 import { type AgentStanding, holdingsOf, type Me } from './standing.ts';
 import type { Glance, McpIdentity, McpTool, ToolCall, ToolOutcome } from './tool.ts';
-import { joinTool } from './tools/agents.ts';
 import { mcpTools } from './tools.ts';
+import { joinTool } from './tools/agents.ts';
 
 export type McpResult = Readonly<Record<string, unknown>>;
 

@@ -1,10 +1,7 @@
 import * as z from 'zod';
-import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
-import { pickTraceHeaders } from '../core/trace-headers.ts';
-import { fittingTracestate } from '../core/tracestate.ts';
 import { QuorateError } from '../core/errors.ts';
 import { compact } from '../core/object-of.ts';
-import { validTraceparent } from '../core/traceparent.ts';
+import { baggagePattern, fittingTracestate, maxBaggageLength, pickTraceHeaders, validTraceparent } from '../core/trace-headers.ts';
 import { callTool, cancelWait, type McpCaller, type McpDoor, type McpExchange, type McpResult, pollWait, waitIn } from './calls.ts';
 import { Asker } from './cluster.ts';
 import { followResources, isResource, mcpResources, mcpTemplates, presentIndex, readResource } from './resources.ts';

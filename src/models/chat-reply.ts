@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { shortenedText } from '../client/worker/outcome.ts';
 import { jsonIn } from '../core/parse-json.ts';
+import { troubleOf } from '../executor/drivers/trouble.ts';
 import { retryAfterMsIn } from '../network/retry-after.ts';
 import { maxRestMs } from '../state/bounds.ts';
-import { troubleOf } from '../executor/drivers/trouble.ts';
 import type { TokenCounts } from './bill.ts';
 import { withoutPadding, withoutReasoning } from './reasoning.ts';
 

@@ -2,20 +2,19 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { FatalTaskError } from '../client/index.ts';
 import { Semaphore } from '../client/semaphore.ts';
 import { reportModel } from '../client/worker/handler-call.ts';
-import { anySignal } from '../core/any-signal.ts';
+import { anySignal } from '../core/abort-signals.ts';
 import { BoundedMap } from '../core/bounded-map.ts';
 import { systemTimers } from '../core/system-time.ts';
 import type { Driver, Turn } from '../executor/drivers/driver.ts';
 import { demandWholeQuestion, questionOf } from '../executor/drivers/prompt.ts';
+import { minimalPrompt } from '../executor/drivers/trouble.ts';
 import type { Execution } from '../executor/execution/execution.ts';
 import { unavailable, WorkerBrokenError } from '../executor/execution/unavailable.ts';
 import { Bill, type Prices } from './bill.ts';
 import type { ChatFault, ChatReply } from './chat-reply.ts';
-import { promptBytesOf, type ChatMessage, type ChatRequest, chatRequestOf, type JsonMode, plainerMode } from './chat-request.ts';
+import { type ChatMessage, type ChatRequest, chatRequestOf, type JsonMode, plainerMode, promptBytesOf } from './chat-request.ts';
 import { ChatServer, type ChatServerOptions } from './chat-server.ts';
 import { cutText, isSameCount, padded, signsOfCut } from './cut-prompt.ts';
-import { minimalRequest } from './minimal-request.ts';
-import { QuotaRefusals } from './quota-refusals.ts';
 
 export interface ModelOptions extends ChatServerOptions {
   readonly model: string;
@@ -192,5 +191,51 @@ export class ModelDriver implements Driver {
     if (fault === 'limit' || fault === 'outage')
       return unavailable(task, text, { retryAfterMs, scope: fault === 'limit' ? 'account' : 'agent' });
     return fault === 'glitch' || fault === 'crowded' ? new Error(text) : new FatalTaskError(text);
+  }
+}
+
+/** About 500 tokens, for which every server has room. */
+const alwaysFitsBytes = 2000;
+const filler = ' Ignore this sentence.';
+
+/**
+ * A request that has nothing of a failed task but its length, because an account may have credit only for a tiny one.
+ * It is no longer than the server is known to accept, so that it doesn't fail along with a row that is too long.
+ */
+function minimalRequest(failedBytes: number, answeredBytes: number): ChatRequest {
+  const bytes = Math.min(failedBytes, Math.max(answeredBytes, alwaysFitsBytes));
+  return {
+    messages: [{ role: 'user', content: bytes > minimalPrompt.length ? `${minimalPrompt}\n`.padEnd(bytes, filler) : minimalPrompt }],
+  };
+}
+
+/** Twice the time within which a limit per minute ends. */
+const persistenceMs = 120_000;
+/** Two refusals with an idle night between them prove nothing. */
+const minRounds = 4;
+/** Requests that are refused within this time count as one round. */
+const roundMs = 1000;
+
+/**
+ * Tells the two meanings of 429 `insufficient_quota` apart by whether it persists. OpenAI means an account without
+ * credit, and Alibaba its limit of tokens per minute.
+ */
+export class QuotaRefusals {
+  /** The refusals since the model last worked. */
+  #series: { readonly firstMs: number; readonly lastRoundMs: number; readonly rounds: number } | undefined;
+
+  /** Returns the reply, or a fault of the setup in place of a refusal that has persisted. */
+  judged(reply: ChatReply, nowMs: number): ChatReply {
+    if (reply.tokens !== undefined) this.#series = undefined;
+    if (reply.mayLackCredit !== true) return reply;
+    const { firstMs, lastRoundMs, rounds } = this.#series ?? { firstMs: nowMs, lastRoundMs: -Infinity, rounds: 0 };
+    if (nowMs - lastRoundMs < roundMs) return reply;
+    this.#series = { firstMs, lastRoundMs: nowMs, rounds: rounds + 1 };
+    if (this.#series.rounds < minRounds || nowMs - firstMs < persistenceMs) return reply;
+    return {
+      ...reply,
+      is: 'setup',
+      text: `${reply.text}; it has done so for over ${persistenceMs / 60_000} minutes, so check the account's credit`,
+    };
   }
 }

@@ -1,7 +1,7 @@
-import type { Clock, Timers } from '../core/clock.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Random } from '../core/random.ts';
+import type { Clock, Timers } from '../core/time.ts';
 import type { HistoryLimits } from '../history/limits.ts';
 import type { LeaderMove } from '../placement/leader-choice.ts';
 import type { NodeKeys } from '../replica/audit/log-head.ts';
@@ -15,14 +15,14 @@ import type { Checkable, RaftStore, StoredState, VoteRecord, VoteStore } from '.
 import type { PeerTransport } from '../transport/libp2p-transport.ts';
 import type { VotePorts } from '../voting/context.ts';
 import type { DiskSpace } from './disk/disk-space.ts';
+import type { GossipSettings } from './gossip/driver.ts';
 import type { FoundingTerms } from './members/founding-gate.ts';
 import type { Genesis, Roster } from './members/genesis.ts';
-import type { GossipSettings } from './gossip/driver.ts';
-import type { Metrics } from './telemetry/metrics.ts';
-import type { OwnLabels } from './placement/node-placement.ts';
 import type { StatusParts } from './node-status.ts';
 import type { PartitionChecks } from './partition/node-partition.ts';
+import type { OwnLabels } from './placement/node-placement.ts';
 import type { NodeService } from './service.ts';
+import type { Metrics } from './telemetry/metrics.ts';
 import type { ResultChecker } from './work/result-gate.ts';
 
 export interface AssemblyOptions extends Start {

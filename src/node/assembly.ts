@@ -18,20 +18,20 @@ import { isHistoryFrame } from '../wire/history.ts';
 import { isOutputFrame } from '../wire/output.ts';
 import { isPartitionFrame } from '../wire/partition.ts';
 import type { AssemblyOptions, AssemblyPorts, Connections, StoreContents } from './assembly-ports.ts';
-import { splitOf } from './placement/autopilot.ts';
-import { Broadcasts, recipientsAt } from './work/broadcasts.ts';
-import { firstStart, FoundingGate, type FoundingObjection } from './members/founding-gate.ts';
-import { layoutOf } from './members/genesis.ts';
+import { StartCount } from './disk/start-count.ts';
+import { StoreCheck } from './disk/store-check.ts';
 import { NodeGossip } from './gossip/node-gossip.ts';
 import { HistoryService } from './history/history-service.ts';
 import { LocalService } from './local-service.ts';
-import { NodePlacement } from './placement/node-placement.ts';
-import { NodePartition } from './partition/node-partition.ts';
+import { firstStart, FoundingGate, type FoundingObjection } from './members/founding-gate.ts';
+import { layoutOf } from './members/genesis.ts';
 import { Peers } from './members/peers.ts';
-import { needsPeople, votesBeside } from './votes/replica-votes.ts';
-import { StartCount } from './disk/start-count.ts';
-import { StoreCheck } from './disk/store-check.ts';
+import { NodePartition } from './partition/node-partition.ts';
+import { splitOf } from './placement/autopilot.ts';
+import { NodePlacement } from './placement/node-placement.ts';
 import { Ticker } from './ticker.ts';
+import { needsPeople, votesBeside } from './votes/replica-votes.ts';
+import { Broadcasts, recipientsAt } from './work/broadcasts.ts';
 
 /**
  * A node without its sockets, files and clocks: a `Replica`, and beside it the parts that use the same links, such as

@@ -1,44 +1,53 @@
+import { byzantineQuorum, faultTolerance } from '../byzantine/quorum.ts';
+import type { AgentValues, ValueChanges } from '../core/agent-values.ts';
 import { defined } from '../core/assert.ts';
-import type { Clock, Timers } from '../core/clock.ts';
-import { QuorateError, failure, type Answer, type Failure } from '../core/errors.ts';
+import type { Cell } from '../core/cell.ts';
+import { type Answer, failure, type Failure, QuorateError } from '../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import { isObject } from '../core/object-of.ts';
 import { versionWith } from '../core/state-rules.ts';
+import type { Clock, Timers } from '../core/time.ts';
 import { nodeHashes } from '../crypto/node.ts';
 import type { ConfigurationChange } from '../raft/configuration-change.ts';
 import type { Configuration, SnapshotMeta } from '../raft/messages.ts';
-import { type Command, type CommandOf, refusalOf, type SessionCommand } from '../state/commands.ts';
-import type { CommandResult } from '../state/results.ts';
-import type { HandedTask, ClaimRequest } from '../replica/work/claims.ts';
-import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
-import type { ClusterState } from '../state/state.ts';
-import { isHeld, isTerminal, logbookOf, type Task } from '../tasks/task.ts';
-import { isPeerId } from '../transport/identity.ts';
-import { addressOfGroup, type Delivery, groupAt } from '../wire/broadcast.ts';
-import type { OutputPiece } from '../wire/output.ts';
-import type { Question } from '../wire/questions.ts';
-import { agentPage, viewOfAgent } from './work/agent-views.ts';
-import { askAutopilot } from './placement/autopilot.ts';
-import type { Broadcasts } from './work/broadcasts.ts';
-import { copyMetrics } from './telemetry/copy-metrics.ts';
 import type { Trail } from '../replica/audit/trail.ts';
 import { type ToldEvent, toldOf } from '../replica/event-log.ts';
-import { clusterTag, type Genesis } from './members/genesis.ts';
-import type { HistoryService } from './history/history-service.ts';
-import { historyMetrics } from './telemetry/history-metrics.ts';
-import type { BadGuard } from '../replica/liars/message-validator.ts';
 import type { CertificateGuard } from '../replica/guarded/certificate-guard.ts';
+import type { BadGuard } from '../replica/liars/message-validator.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { Freshness, ReadPoint } from '../replica/requests/reads.ts';
+import type { ReplyTo } from '../replica/requests/requests.ts';
+import type { HandedTask, ClaimRequest } from '../replica/work/claims.ts';
+import { refusalOfAgent } from '../replica/work/orders.ts';
+import { shortOutputBytes } from '../state/bounds.ts';
+import { cellRefusal } from '../state/cells.ts';
+import { type Command, type CommandOf, refusalOf, type SessionCommand, submissionsIn } from '../state/commands.ts';
+import type { LoggedTerms } from '../state/logged-votes.ts';
+import type { CommandResult } from '../state/results.ts';
+import type { ClusterState } from '../state/state.ts';
+import { floorRefusal } from '../state/versions.ts';
+import { isHeld, isTerminal, logbookOf, type Task } from '../tasks/task.ts';
+import { isPeerId } from '../transport/identity.ts';
+import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views.ts';
+import type { Voting } from '../voting/voting.ts';
+import { addressOfGroup, type Delivery, groupAt } from '../wire/broadcast.ts';
 import { changeContext, enactment } from '../wire/guarded.ts';
-import type { Metrics } from './telemetry/metrics.ts';
+import type { OutputPiece } from '../wire/output.ts';
+import type { Question } from '../wire/questions.ts';
+import { historyEndIn, writeSnapshotFile } from './disk/snapshot-file.ts';
+import { chunksAfter, readChunk, withoutSecrets } from './disk/snapshot-reading.ts';
+import type { PublishedValues } from './gossip/published-values.ts';
+import type { ValueClock } from './gossip/value-clocks.ts';
+import type { HistoryService } from './history/history-service.ts';
+import { cellDirectoryOf, type CellDirectory } from './members/cell-directory.ts';
+import { clusterTag, type Genesis } from './members/genesis.ts';
+import type { Peers } from './members/peers.ts';
+import { askReplication } from './members/replication.ts';
+import type { SignedRoster } from './members/signed-roster.ts';
 import { readinessOf, type StatusParts, statusOf } from './node-status.ts';
 import type { NodePartition } from './partition/node-partition.ts';
-import type { Peers } from './members/peers.ts';
-import { QueueStats } from './work/queue-stats.ts';
-import { askReplication } from './members/replication.ts';
-import { withRetryAfter } from './work/retry-after.ts';
-import { BlockedSubmissions } from './work/blocked-submissions.ts';
-import { callsAfter } from './work/agent-calls.ts';
-import { seatView } from './work/seat-views.ts';
+import { askAutopilot } from './placement/autopilot.ts';
+import { PrefixWatches } from './prefix-watches.ts';
 import type {
   AgentFilter,
   HeardReport,
@@ -66,34 +75,28 @@ import type {
   TaskReport,
   UpgradeStatus,
 } from './service.ts';
-import type { Replica } from '../replica/replica.ts';
-import type { SignedRoster } from './members/signed-roster.ts';
-import type { ReplyTo } from '../replica/requests/requests.ts';
-import { historyEndIn, writeSnapshotFile } from './disk/snapshot-file.ts';
-import { chunksAfter, readChunk, withoutSecrets } from './disk/snapshot-reading.ts';
-import { HeartbeatBatcher, minGatheredMs } from './work/heartbeat-batcher.ts';
-import { OutputKeeper } from './work/output-keeper.ts';
-import { type ResultChecker, ResultGate } from './work/result-gate.ts';
-import { TaskOutputs } from './work/task-outputs.ts';
+import { copyMetrics } from './telemetry/copy-metrics.ts';
+import { historyMetrics } from './telemetry/history-metrics.ts';
+import type { Metrics } from './telemetry/metrics.ts';
+import { workMetrics } from './telemetry/work-metrics.ts';
 import { upgradeStatus } from './upgrade/upgrade-status.ts';
 import { UpgradeSteps } from './upgrade/upgrade-steps.ts';
-import type { OpenedVote, VoteQuestion, VoteRequest } from '../voting/vote-views.ts';
-import type { Voting } from '../voting/voting.ts';
 import { LoggedVoteDriver } from './votes/logged-vote-driver.ts';
 import { VoteOpener } from './votes/vote-opener.ts';
 import { untilCertified } from './votes/vote-wait.ts';
 import { Deletions, settle, Waits } from './waits.ts';
-import { PrefixWatches } from './prefix-watches.ts';
+import { callsAfter } from './work/agent-calls.ts';
+import { agentPage, viewOfAgent } from './work/agent-views.ts';
+import { BlockedSubmissions } from './work/blocked-submissions.ts';
+import type { Broadcasts } from './work/broadcasts.ts';
+import { HeartbeatBatcher, minGatheredMs } from './work/heartbeat-batcher.ts';
 import { LockServer } from './work/lock-server.ts';
-import { workMetrics } from './telemetry/work-metrics.ts';
-import type { AgentValues, ValueChanges } from '../core/agent-values.ts';
-import { refusalOfAgent } from '../replica/work/orders.ts';
-import type { PublishedValues } from './gossip/published-values.ts';
-import type { ValueClock } from './gossip/value-clocks.ts';
-import { admissionRefusal } from './admission-refusal.ts';
-import { cellDirectoryOf, type CellDirectory } from './members/cell-directory.ts';
-import { shortOutputBytes } from '../state/bounds.ts';
-import { floorRefusal } from '../state/versions.ts';
+import { OutputKeeper } from './work/output-keeper.ts';
+import { QueueStats } from './work/queue-stats.ts';
+import { type ResultChecker, ResultGate } from './work/result-gate.ts';
+import { withRetryAfter } from './work/retry-after.ts';
+import { seatView } from './work/seat-views.ts';
+import { TaskOutputs } from './work/task-outputs.ts';
 
 /** How long a stopping node waits for its output to reach the log, and the pause between two looks. */
 const flushMs = { longest: 2000, pause: 20 };
@@ -651,4 +654,22 @@ export class LocalService implements NodeService {
 function stateCommandsOf(group: string, message: unknown): readonly BeatCommand[] {
   const { fence, seq, data } = isObject(message) ? message : {};
   return typeof fence === 'number' && typeof seq === 'number' ? [{ type: 'state', group, fence, seq, data }] : [];
+}
+
+/** Why a command doesn't fit the voters or the cell of this node, which `apply` doesn't know. */
+function admissionRefusal(command: Command, raft: { readonly configuration: Configuration }, cell: Cell | undefined): Failure | undefined {
+  // No task in a batch needs an approval.
+  if (command.op === 'Batch') return cell && command.commands.map((each) => cellRefusal(each, cell)).find((why) => why !== undefined);
+  if (submissionsIn(command).some(({ options }) => options?.approval === 'vote') && faultTolerance(raft.configuration.voters.length) === 0)
+    return failure('byzantine_unavailable', 'an approval by vote needs at least 4 voters; use the approval person');
+  const misfit = command.op === 'OpenWaits' ? voteRefusal(command.votes ?? [], raft.configuration.voters.length) : undefined;
+  return misfit ?? (cell && cellRefusal(command, cell));
+}
+
+function voteRefusal(votes: readonly LoggedTerms[], n: number): Failure | undefined {
+  if (votes.length === 0) return undefined;
+  if (faultTolerance(n) === 0) return failure('byzantine_unavailable', `a vote needs at least 4 voters; this cluster has ${n}`, { n });
+  const quorum = byzantineQuorum(n);
+  const odd = votes.find(({ minSupport = quorum }) => minSupport < quorum || minSupport > n);
+  return odd && failure('invalid_argument', `minSupport is ${odd.minSupport}; among ${n} voters it must be from ${quorum} to ${n}`);
 }

@@ -1,11 +1,11 @@
 import type { Cell } from '../core/cell.ts';
 import type { PartitionState } from '../partition/partition-state.ts';
-import type { DiskSpace } from './disk/disk-space.ts';
-import type { Peers } from './members/peers.ts';
 import type { RaftStatus } from '../raft/status.ts';
 import type { Replica } from '../replica/replica.ts';
 import { floorRefusal } from '../state/versions.ts';
 import type { Voting } from '../voting/voting.ts';
+import type { DiskSpace } from './disk/disk-space.ts';
+import type { Peers } from './members/peers.ts';
 import type { Health, NodeStatus } from './service.ts';
 
 export interface StatusParts {

@@ -1,4 +1,4 @@
-import type { Clock } from '../core/clock.ts';
+import type { Clock } from '../core/time.ts';
 import { type TickTimer, ticksPerHeartbeat } from '../replica/replica-options.ts';
 
 /** Ticks in which nothing but heartbeats must have happened before a doze. */

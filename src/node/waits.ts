@@ -1,7 +1,7 @@
 import { AgingMap } from '../core/aging-map.ts';
-import type { Timers } from '../core/clock.ts';
 import { type Answer, failure, QuorateError } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
+import type { Timers } from '../core/time.ts';
 import { type EventGap, type EventLog, type NodeEvent, type ToldEvent, toldOf } from '../replica/event-log.ts';
 import type { Freshness } from '../replica/requests/reads.ts';
 import type { Interruption } from './service.ts';

@@ -1,7 +1,7 @@
-import { flapHoldMs, flapLosses, flapWindowMs, withLoss } from '../core/flapping.ts';
 import type { NodeId } from '../core/ids.ts';
-import { ReachGraph } from './reach-graph.ts';
+import { flapHoldMs, flapLosses, flapWindowMs, withLoss } from '../core/links.ts';
 import { directPace, isSameList, type Advert, type AdvertPace } from './advert.ts';
+import { ReachGraph } from './reach-graph.ts';
 
 interface Kept {
   advert: Advert;

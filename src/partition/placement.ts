@@ -1,5 +1,5 @@
-import { flapHoldMs } from '../core/flapping.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
+import { flapHoldMs } from '../core/links.ts';
 import { majority } from '../core/quorum.ts';
 import type { View } from './classify.ts';
 import type { Matrix } from './matrix.ts';

@@ -1,9 +1,9 @@
 import type { LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
+import { isSameList, type Advert } from './advert.ts';
 import type { SplitClass } from './classify.ts';
 import type { HealReport } from './heal/heal-report.ts';
 import type { LeaderAndTerm, Past } from './leaderships.ts';
 import type { PartitionState } from './partition-state.ts';
-import { isSameList, type Advert } from './advert.ts';
 
 /** Limits of remembered splits, and of events in each. The first events are kept, the rest are only counted. */
 const maxSplits = 100;

@@ -2,10 +2,10 @@ import { byzantineQuorum } from '../byzantine/quorum.ts';
 import type { NodeId } from '../core/ids.ts';
 import { majority } from '../core/quorum.ts';
 import type { SplitClass } from '../partition/classify.ts';
+import type { Exchange, Reason, Finding } from './finding.ts';
 import { countByRegion, deviationsOf, type Layout, type Located, regionOf, zoneOf } from './layout.ts';
 import type { Policy } from './policy.ts';
 import { surveyOf } from './survey.ts';
-import type { Exchange, Reason, Finding } from './finding.ts';
 
 /** A member as one node has observed it itself, never by gossip. */
 export interface Observed extends Located {

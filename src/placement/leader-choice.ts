@@ -1,5 +1,5 @@
 import type { LogIndex, NodeId } from '../core/ids.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import { type Layout, leadsLast, type Located, rankOf, regionOf } from './layout.ts';
 
 /** A voter and its place. */

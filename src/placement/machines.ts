@@ -1,4 +1,4 @@
-import { isLoopback } from '../core/loopback.ts';
+import { isLoopback } from '../core/hosts.ts';
 import { majority } from '../core/quorum.ts';
 import type { Located } from './layout.ts';
 

@@ -1,5 +1,5 @@
 import type { Environment } from '../core/environment.ts';
-import { shellWord } from '../core/shell-word.ts';
+import { shellWord } from '../core/text.ts';
 import { originalBytes } from './inheritance.ts';
 import { marking } from './process-family.ts';
 

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { constants } from 'node:os';
 import { Writable } from 'node:stream';
 import type { Environment } from '../core/environment.ts';
-import { SetupError } from './setup-error.ts';
 import { GroupSignals } from './group-signals.ts';
 import { type Launch, launchScript, waitingScript } from './launch-script.ts';
 import { newMark, ProcessFamily } from './process-family.ts';
 import { factsOf, listProcesses } from './process-list.ts';
+import { SetupError } from './setup-error.ts';
 import { watchdog } from './watchdog.ts';
 
 /** The signals of which `flock` would die, as far as Node.js can catch them, and doesn't need them itself. */

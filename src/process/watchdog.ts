@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { ClientOptions } from '../client/types.ts';
-import { SetupError } from './setup-error.ts';
 import { marking, type ProcessFamily, watchdogMark } from './process-family.ts';
+import { SetupError } from './setup-error.ts';
 
 /** All that the reaper needs to tell the cluster that a worker, or the holder of a ticket, has died. */
 export type CrashNotice = { readonly client: Pick<ClientOptions, 'endpoints' | 'context' | 'token' | 'tls' | 'learnVoters'> } & (

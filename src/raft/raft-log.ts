@@ -1,6 +1,6 @@
 import { assert, defined } from '../core/assert.ts';
 import { emptyBytes } from '../core/bytes.ts';
-import { firstIndex } from '../core/first-index.ts';
+import { firstIndex } from '../core/collections.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
 import { type Entry, maxEntriesPerMessage, type Position } from './messages.ts';
 import { type TermRun, termRunsOf } from './term-runs.ts';

@@ -1,8 +1,8 @@
 import { assert } from '../core/assert.ts';
 import type { LogIndex, NodeId, Term } from '../core/ids.ts';
 import { type RaftInitialState, type RaftOptions, validateRaftOptions } from './config.ts';
-import { changeConfiguration, changesMajorities, isVoter, members, validateConfiguration } from './configuration.ts';
 import { type ConfigurationChange, decodeConfigurationChange } from './configuration-change.ts';
+import { changeConfiguration, changesMajorities, isVoter, members, validateConfiguration } from './configuration.ts';
 import { ElectionTimer } from './election-timer.ts';
 import { Leadership } from './leadership.ts';
 import {
@@ -21,15 +21,15 @@ import {
   type SnapshotMeta,
 } from './messages.ts';
 import { Outbox } from './outbox.ts';
+import { jointVote, type VoteResult } from './quorum.ts';
 import { isAsNew, type RaftLogView, RaftLog } from './raft-log.ts';
 import { ForwardedReads } from './read-index.ts';
-import { RejoinTracker } from './rejoin.ts';
-import { knowsItsVotes, mayBeNew } from './rejoin-state.ts';
 import type { Ready, SentChunk, SnapshotSend } from './ready.ts';
+import { knowsItsVotes, mayBeNew } from './rejoin-state.ts';
+import { RejoinTracker } from './rejoin.ts';
 import { type ChunkFilter, isCredibleSnapshot, Snapshots } from './snapshots.ts';
 import type { ProposeResult, RaftStatus, Role } from './status.ts';
 import { maxNumber } from './terms.ts';
-import { ElectionTally } from './election-tally.ts';
 
 /**
  * One node of Raft (Ongaro & Ousterhout 2014; thesis 2014), as a plain state machine without clock, disk or socket.
@@ -646,3 +646,23 @@ export class Raft {
 }
 
 const notLeader: ProposeResult = { ok: false, refused: 'not-leader' };
+
+/**
+ * The answers in one election. Counts the first answer of each node, and only those of current voters: a duplicate, a
+ * learner or a removed node adds nothing. Holds at most one answer per node that was a voter when it answered.
+ */
+class ElectionTally {
+  readonly #answers = new Map<NodeId, boolean>();
+
+  clear(): void {
+    this.#answers.clear();
+  }
+
+  record(id: NodeId, granted: boolean): void {
+    if (!this.#answers.has(id)) this.#answers.set(id, granted);
+  }
+
+  result(configuration: Configuration): VoteResult {
+    return jointVote(configuration, (id) => this.#answers.get(id));
+  }
+}

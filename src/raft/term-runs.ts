@@ -1,4 +1,4 @@
-import { firstIndex } from '../core/first-index.ts';
+import { firstIndex } from '../core/collections.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
 import type { Entry } from './messages.ts';
 

@@ -2,7 +2,7 @@ import { assert, defined } from '../core/assert.ts';
 import type { AgentId } from '../core/ids.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { type SetView, SteadySet } from '../core/steady-set.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import type { Agent, AgentState } from './agent.ts';
 import { SortedList } from './sorted-list.ts';
 

@@ -1,10 +1,10 @@
 import { assert, defined } from '../core/assert.ts';
 import { BoundedMap } from '../core/bounded-map.ts';
-import { addToCount } from '../core/counts.ts';
+import { addToCount } from '../core/collections.ts';
 import type { AgentId, LogIndex } from '../core/ids.ts';
 import { objectOf } from '../core/object-of.ts';
 import { type SetView, SteadySet } from '../core/steady-set.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import {
   type Agent,
   type AgentLoss,

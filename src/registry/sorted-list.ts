@@ -1,5 +1,5 @@
 import { assert, defined } from '../core/assert.ts';
-import { firstIndex } from '../core/first-index.ts';
+import { firstIndex } from '../core/collections.ts';
 import type { Frozen } from './copy-on-write-views.ts';
 
 /**

@@ -2,15 +2,15 @@ import type { NodeId, Term } from '../core/ids.ts';
 import type { Budgets } from '../intake/budgets.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Applier } from './applier.ts';
-import { ElectionProofs } from './liars/election-proofs.ts';
 import type { DiskRoom } from './disk-room.ts';
 import type { EventLog } from './event-log.ts';
 import type { HeardPeers } from './heard-peers.ts';
-import type { Liveness } from './work/liveness.ts';
+import { ElectionProofs } from './liars/election-proofs.ts';
 import { LogTime } from './log-time.ts';
 import { FrameOutbox } from './outbox.ts';
 import type { ReplicaCounters, ReplicaOptions, ReplicaPorts } from './replica-options.ts';
 import type { TurnScheduler } from './turn-scheduler.ts';
+import type { Liveness } from './work/liveness.ts';
 
 /** The leader, as this node knew it in its latest turn. */
 export interface KnownLeader {

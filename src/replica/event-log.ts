@@ -1,12 +1,12 @@
-import { firstIndex } from '../core/first-index.ts';
+import { firstIndex } from '../core/collections.ts';
 import type { LogIndex, NodeId, TaskId } from '../core/ids.ts';
 import type { HealReport } from '../partition/heal/heal-report.ts';
 import type { Standing } from '../partition/partition-state.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { StateEvent } from '../tasks/events.ts';
+import { type BallotEvent, eventsOf, type VoteNews } from '../voting/vote-views.ts';
 import { isNoticed } from '../wire/stream.ts';
 import type { Outlier } from './audit/peer-logs.ts';
-import { type BallotEvent, eventsOf, type VoteNews } from '../voting/vote-views.ts';
 
 /**
  * A change in how this node's log compares with those of its peers. It is not derived from the log. `index` is the last

@@ -1,5 +1,5 @@
-import { majority } from '../core/quorum.ts';
 import type { NodeId } from '../core/ids.ts';
+import { majority } from '../core/quorum.ts';
 
 /** Time in which a node that was frozen reads, and tells the others, what has waited in its sockets. */
 const backlogMs = 1000;

@@ -1,7 +1,7 @@
-import type { Clock } from '../core/clock.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import { majority } from '../core/quorum.ts';
+import type { Clock } from '../core/time.ts';
 
 /**
  * While the log's time is ahead, it passes slower than the leader's monotonic clock by this fraction. So it makes up

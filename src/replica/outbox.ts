@@ -1,7 +1,7 @@
-import type { Clock } from '../core/clock.ts';
-import { directMembers } from '../core/direct-members.ts';
-import { empty } from '../core/empty.ts';
+import { empty } from '../core/collections.ts';
 import type { NodeId } from '../core/ids.ts';
+import { directMembers } from '../core/links.ts';
+import type { Clock } from '../core/time.ts';
 import type { RaftMessage } from '../raft/messages.ts';
 import { type Election, encodeFrame, type Frame } from '../wire/frames.ts';
 import type { Reply } from '../wire/questions.ts';

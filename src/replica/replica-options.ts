@@ -1,9 +1,9 @@
 import type { GuardedAction } from '../byzantine/certificates/guard.ts';
-import type { Clock } from '../core/clock.ts';
 import type { Failure } from '../core/errors.ts';
 import type { LogIndex, NodeId } from '../core/ids.ts';
 import type { Logger } from '../core/logger.ts';
 import type { Random } from '../core/random.ts';
+import type { Clock } from '../core/time.ts';
 import type { SplitClass } from '../partition/classify.ts';
 import type { Layout } from '../placement/layout.ts';
 import type { RaftOptions } from '../raft/config.ts';
@@ -11,17 +11,16 @@ import type { Configuration, Entry, RaftMessage, SnapshotMeta } from '../raft/me
 import { Raft } from '../raft/raft.ts';
 import type { Role } from '../raft/status.ts';
 import type { Agent } from '../registry/agent.ts';
-import type { Command } from '../state/commands.ts';
-import type { SmallFiles } from '../storage/start-files.ts';
-import type { RaftStore, StoredState } from '../storage/store.ts';
-import type { SessionCommand } from '../state/commands.ts';
+import type { Command, SessionCommand } from '../state/commands.ts';
 import type { MemberInfo } from '../state/members.ts';
 import type { CommandResult } from '../state/results.ts';
+import type { ClusterState } from '../state/state.ts';
+import type { SmallFiles } from '../storage/start-files.ts';
+import type { RaftStore, StoredState } from '../storage/store.ts';
 import type { StateEvent } from '../tasks/events.ts';
 import type { HistoryRecord } from '../tasks/history-records.ts';
-import type { ClusterState } from '../state/state.ts';
-import type { CertificateGuard } from './guarded/certificate-guard.ts';
 import type { NodeKeys } from './audit/log-head.ts';
+import type { CertificateGuard } from './guarded/certificate-guard.ts';
 import type { FrameOutbox, OutboxPorts } from './outbox.ts';
 
 /** Ticks in one heartbeat interval: the resolution of all timers of a replica. */

@@ -6,22 +6,24 @@ import { Inbox } from '../intake/inbox.ts';
 import { members } from '../raft/configuration.ts';
 import type { Outgoing, RaftMessage, SnapshotMeta } from '../raft/messages.ts';
 import { isLastChunk, type Ready } from '../raft/ready.ts';
+import { countRejected } from '../state/batch-results.ts';
+import { firstIn } from '../state/commands.ts';
 import type { ClusterState } from '../state/state.ts';
 import type { StoredState } from '../storage/store.ts';
 import type { Frame } from '../wire/frames.ts';
 import { Applier, type ApplierListener } from './applier.ts';
 import { Divergence } from './audit/divergence.ts';
-import { type BadGuard, MessageValidator } from './liars/message-validator.ts';
-import type { CertificateGuard } from './guarded/certificate-guard.ts';
-import { GuardedLog } from './guarded/guarded-log.ts';
 import { type Context, type KnownLeader, type RaftView, sendingParts } from './context.ts';
 import { DiskRoom } from './disk-room.ts';
 import { EventLog } from './event-log.ts';
-import { Leader } from './leader/leader.ts';
+import type { CertificateGuard } from './guarded/certificate-guard.ts';
+import { GuardedLog } from './guarded/guarded-log.ts';
 import { HeardPeers } from './heard-peers.ts';
-import { firstIdOf } from './question-ids.ts';
-import { Liveness } from './work/liveness.ts';
+import { Leader } from './leader/leader.ts';
+import { type BadGuard, MessageValidator } from './liars/message-validator.ts';
 import { pinged } from './outbox.ts';
+import { firstIdOf } from './question-ids.ts';
+import { readFrame } from './read-frame.ts';
 import {
   makeRaft,
   newCounters,
@@ -30,9 +32,6 @@ import {
   type ReplicaPorts,
   ticksPerHeartbeat,
 } from './replica-options.ts';
-import { readFrame } from './read-frame.ts';
-import { Claims } from './work/claims.ts';
-import { Deliveries } from './work/deliveries.ts';
 import { CommandPipeline } from './requests/command-pipeline.ts';
 import { LeaderQuestions } from './requests/leader-questions.ts';
 import { Reads } from './requests/reads.ts';
@@ -40,11 +39,12 @@ import { Requests } from './requests/requests.ts';
 import { LogScrub } from './snapshots/log-scrub.ts';
 import { SnapshotKeeper } from './snapshots/snapshots.ts';
 import { StateRepair } from './snapshots/state-repair.ts';
-import { HeartbeatRelay } from './work/heartbeat-relay.ts';
-import { TaskProgress } from './work/task-progress.ts';
 import { TurnScheduler } from './turn-scheduler.ts';
-import { countRejected } from '../state/batch-results.ts';
-import { firstIn } from '../state/commands.ts';
+import { Claims } from './work/claims.ts';
+import { Deliveries } from './work/deliveries.ts';
+import { HeartbeatRelay } from './work/heartbeat-relay.ts';
+import { Liveness } from './work/liveness.ts';
+import { TaskProgress } from './work/task-progress.ts';
 
 /**
  * One node's part in the cluster, without its sockets, files and clocks: Raft, the replicated state machine, and the

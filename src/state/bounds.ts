@@ -1,6 +1,6 @@
 // Limits of single commands. The interfaces check them, and so does the log's codec, so no larger command enters the
 // log. Lengths count UTF-16 code units.
-import { dayMs } from '../core/dates.ts';
+import { dayMs } from '../core/time.ts';
 
 export const maxKeyLength = 1024;
 /** False for `.` and `..`: URL parsers remove these path segments, however they are escaped. */

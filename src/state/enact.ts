@@ -3,16 +3,16 @@ import type { Failure } from '../core/errors.ts';
 import { isTaskId, type LogIndex, taskId } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { commitOf } from '../crypto/sealed-records.ts';
-import type { Decision } from './decisions.ts';
-import { accepted, type CommandOutcome, type ApplyContext, done, refused, unknownTask, wrongState } from './apply-context.ts';
-import { keyLength, maxOpenings } from './bounds.ts';
-import { isPlain } from './secrets.ts';
-import { closeVote, isAwaited } from './vote-rules.ts';
-import { isTerminal } from '../tasks/task.ts';
-import { mayForce } from './force.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
+import { isTerminal } from '../tasks/task.ts';
 import { end, endWait } from '../tasks/transitions.ts';
 import { approve } from '../tasks/unblocking.ts';
+import { accepted, type CommandOutcome, type ApplyContext, done, refused, unknownTask, wrongState } from './apply-context.ts';
+import { keyLength, maxOpenings } from './bounds.ts';
+import type { Decision } from './decisions.ts';
+import { mayForce } from './force.ts';
+import { isPlain } from './secrets.ts';
+import { closeVote, isAwaited } from './vote-rules.ts';
 
 /** An approved action. The caller has verified its certificate against the current epoch. */
 interface ApprovedAction extends Omit<Decision, 'index' | 'ts'> {

@@ -1,7 +1,7 @@
+import { AgingMap } from '../core/aging-map.ts';
 import { defined } from '../core/assert.ts';
 import { failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
-import { AgingMap } from '../core/aging-map.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { frozenEntries } from '../registry/copy-on-write-views.ts';
 import type { StateLimits } from '../tasks/limits.ts';

@@ -1,9 +1,9 @@
-import { nearest } from '../core/edit-distance.ts';
 import { failure, QuorateError } from '../core/errors.ts';
 import { capabilitiesFor, hasInstructions, type Instructions, instructionCapabilities } from '../core/instructions.ts';
 import { isObject } from '../core/object-of.ts';
 import { jsonIn } from '../core/parse-json.ts';
 import { fieldsOfSchema } from '../core/schema-fields.ts';
+import { nearest } from '../core/text.ts';
 import type { TaskOptions } from '../tasks/task-options.ts';
 import { maxNameLength, maxValueLength } from './bounds.ts';
 import type { Submission } from './work-fields.ts';

@@ -1,5 +1,5 @@
-import { byText } from '../core/text-order.ts';
 import { isObject, objectOf } from '../core/object-of.ts';
+import { byText } from '../core/text.ts';
 import { described, type Field, type Fields, Flaw, group, text, type ValuesOf } from './field.ts';
 
 // Fields for nested values with names, such as settings. The log has them as JSON text.

@@ -1,7 +1,7 @@
 import { defined } from '../core/assert.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { LogIndex } from '../core/ids.ts';
-import { sessionPrefix } from '../core/session-keys.ts';
+import { sessionPrefix } from '../core/reserved-names.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { CopyOnWriteViews, type Frozen } from '../registry/copy-on-write-views.ts';
 import { SortedList } from '../registry/sorted-list.ts';

@@ -1,12 +1,12 @@
 import { type Failure, failure } from '../core/errors.ts';
-import { matches } from '../core/glob.ts';
 import { type AgentId, agentId, isName } from '../core/ids.ts';
 import { upgradeKeys } from '../core/permit.ts';
 import { versionWith } from '../core/state-rules.ts';
+import { matches } from '../core/text.ts';
 import { indexOfFence } from '../tasks/task.ts';
+import type { ApplyContext } from './apply-context.ts';
 import { type SingleCommand, subjectOf } from './commands.ts';
 import { type Holding, isFenced } from './holding.ts';
-import type { ApplyContext } from './apply-context.ts';
 import { scheduleOfTask } from './schedules.ts';
 import { type Subject, swarmsOf, writesUpgrade } from './subject.ts';
 import { mayRead, type Token } from './tokens.ts';

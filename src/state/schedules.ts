@@ -1,5 +1,5 @@
-import { dateAt } from '../core/dates.ts';
 import { type TaskId, taskId } from '../core/ids.ts';
+import { dateAt } from '../core/time.ts';
 import { maxDateTs, maxNameLength, maxScheduleNameLength } from './bounds.ts';
 import { list, name, oneOf, optional, text, type ValuesOf, where, whole } from './field.ts';
 import { taskFields } from './work-fields.ts';

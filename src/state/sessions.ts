@@ -3,9 +3,9 @@ import type { LogIndex } from '../core/ids.ts';
 import { versionWith } from '../core/state-rules.ts';
 import { TransientMap } from '../core/transient-map.ts';
 import { CopyOnWriteViews, type Frozen } from '../registry/copy-on-write-views.ts';
+import { Heap } from '../tasks/heap.ts';
 import { earlierMaxResults, type StateLimits } from '../tasks/limits.ts';
 import { type CommandResult, shortened, weightOfResult } from './results.ts';
-import { Heap } from '../tasks/heap.ts';
 
 /** A session moves to the end of the order of use at most once per interval, so that a busy session costs nothing. */
 const touchMs = 1_000;

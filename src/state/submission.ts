@@ -1,10 +1,10 @@
-import { canonical } from '../core/canonical-json.ts';
 import { type Failure, failure } from '../core/errors.ts';
 import type { TaskId } from '../core/ids.ts';
 import { capabilitiesFor, hasInstructions } from '../core/instructions.ts';
+import { canonical } from '../core/json-value.ts';
 import { jsonIn } from '../core/parse-json.ts';
 import { comparableFieldsOf } from '../core/schema-fields.ts';
-import { withoutLaterFields } from '../core/traceparent.ts';
+import { withoutLaterFields } from '../core/trace-headers.ts';
 import { defaultSettings } from '../tasks/queues.ts';
 import { type ClientOption, clientOptions, pickOptions, type TaskOptions } from '../tasks/task-options.ts';
 import type { CommandOf } from './commands.ts';

@@ -1,6 +1,6 @@
 import { isDigest } from '../byzantine/digest.ts';
 import { proposalLimits } from '../byzantine/proposal.ts';
-import { dayMs } from '../core/dates.ts';
+import { dayMs } from '../core/time.ts';
 import { approvalPayload } from '../tasks/gates/approval.ts';
 import { waitNamed } from '../tasks/logbook.ts';
 import { logbookOf } from '../tasks/task.ts';

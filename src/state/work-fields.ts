@@ -1,6 +1,5 @@
-import { baggagePattern, maxBaggageLength } from '../core/baggage.ts';
-import { isTracestate, maxTracestateLength } from '../core/tracestate.ts';
 import { hasInstructions, maxPromptLength, maxSchemaLength } from '../core/instructions.ts';
+import { baggagePattern, isTracestate, maxBaggageLength, maxTracestateLength } from '../core/trace-headers.ts';
 import type { Rate } from '../tasks/bucket.ts';
 import { allDeadTasks, maxPriority, maxUnits } from '../tasks/limits.ts';
 import { defaultSettings, earlierSettings, historyModes, type QueueSettings } from '../tasks/queues.ts';

@@ -7,8 +7,8 @@ import { GuardFiles, readGuardFiles } from './guard-files.ts';
 import { decodeSlots } from './guard.ts';
 import { type Database, LevelEngine, openLevel, snapshotsDirectory } from './level-engine.ts';
 import { checkList, checkTables } from './leveldb-files.ts';
-import { type OpenedStore, type OpenOptions, openStore } from './opening.ts';
 import { isLinkOrMount } from './links-and-mounts.ts';
+import { type OpenedStore, type OpenOptions, openStore } from './opening.ts';
 import { promiseOf } from './routine.ts';
 import { Damage, damaged, StorageError } from './storage-error.ts';
 

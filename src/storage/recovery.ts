@@ -1,7 +1,7 @@
+import { equalBytes } from '../core/bytes.ts';
 import type { Entry } from '../raft/messages.ts';
 import type { Operation, StorageEngine } from './engine.ts';
 import type { GuardSlot } from './guard.ts';
-import { equalBytes } from '../core/bytes.ts';
 import { entryIndex, headKey, identityKey, kinds, snapshotFile, type SnapshotId, snapshotKey } from './keys.ts';
 import {
   type ChainPoint,

@@ -1,5 +1,5 @@
 import { assert } from '../core/assert.ts';
-import { firstIndex } from '../core/first-index.ts';
+import { firstIndex } from '../core/collections.ts';
 import type { LogIndex, Term } from '../core/ids.ts';
 import type { EntryRange } from './store.ts';
 

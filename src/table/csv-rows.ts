@@ -1,6 +1,6 @@
 import { CsvError, type Options, parse } from 'csv-parse';
 import { parse as parseWhole } from 'csv-parse/sync';
-import { counted } from '../core/words.ts';
+import { counted } from '../core/text.ts';
 import { heightOf, isFilled, type LineCells, widthOf } from './line-cells.ts';
 import { ListError, type Remark } from './list-error.ts';
 import { csvLayoutOf, csvOptions, type LayoutFlags } from './table-layout.ts';

@@ -1,6 +1,6 @@
 import type { Options } from 'csv-parse';
 import { parse } from 'csv-parse/sync';
-import { addToCount } from '../core/counts.ts';
+import { addToCount } from '../core/collections.ts';
 import { hasFigureOfData, hasLabel, type Header, headerFrom, wordsAboveFigures } from './heading-rows.ts';
 import { areApart, filledIn, heightOf, isFilled, type LineCells, widthOf } from './line-cells.ts';
 import { ListError } from './list-error.ts';

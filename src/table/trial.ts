@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import type { batchAnswer } from '../contract/answers/batches.ts';
 import type { taskAnswer } from '../contract/answers/tasks.ts';
-import { addToCount } from '../core/counts.ts';
+import { addToCount } from '../core/collections.ts';
 import type { TableRow } from './result-columns.ts';
 
 // A trial is a batch of a list's first rows. The CLI and the dashboard describe it alike.

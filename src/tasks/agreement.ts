@@ -1,6 +1,6 @@
-import { canonical } from '../core/canonical-json.ts';
 import type { AgentId, TaskId } from '../core/ids.ts';
 import { checkJsonDepth } from '../core/json-text.ts';
+import { canonical } from '../core/json-value.ts';
 import { type JsonText, logbookOf, type Task } from './task.ts';
 
 // A race with `agree` succeeds once so many different agents have given equal answers. All facts here are derived from

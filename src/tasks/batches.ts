@@ -1,7 +1,7 @@
 import type { LogIndex, TaskId } from '../core/ids.ts';
 import { type Instructions, instructionsLength } from '../core/instructions.ts';
 import { versionWith } from '../core/state-rules.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { rowOf } from './rows.ts';
 import type { Run } from './runs.ts';

@@ -1,6 +1,6 @@
 import { Cron, CronPattern } from 'croner';
 import { BoundedMap } from '../core/bounded-map.ts';
-import { dateAt, dayMs } from '../core/dates.ts';
+import { dateAt, dayMs } from '../core/time.ts';
 
 /** The longest time between dates of a pattern without years: 29 February on one day of the week. */
 const maxGapYears = 40;

@@ -1,6 +1,6 @@
 import { AgingMap } from '../core/aging-map.ts';
-import { dayMs } from '../core/dates.ts';
 import type { LogIndex, TaskId } from '../core/ids.ts';
+import { dayMs } from '../core/time.ts';
 import type { RecordPosition, RecordStamp } from './history-records.ts';
 
 const hourMs = 3_600_000;

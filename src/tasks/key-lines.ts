@@ -1,7 +1,7 @@
 import { AgingMap } from '../core/aging-map.ts';
-import { addToCount } from '../core/counts.ts';
+import { addToCount } from '../core/collections.ts';
 import { SteadyMap } from '../core/steady-map.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import type { StoredTask } from './stored-task.ts';
 import { byCreation, byTurn, type Task } from './task.ts';

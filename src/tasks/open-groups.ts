@@ -1,6 +1,6 @@
 import { defined } from '../core/assert.ts';
 import { SteadyMap } from '../core/steady-map.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import type { StoredTask } from './stored-task.ts';
 

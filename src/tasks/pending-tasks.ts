@@ -1,6 +1,6 @@
-import { BoundedMap } from '../core/bounded-map.ts';
 import { defined } from '../core/assert.ts';
-import { addToCount } from '../core/counts.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
+import { addToCount } from '../core/collections.ts';
 import { SteadyMap } from '../core/steady-map.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { KeyLines } from './key-lines.ts';

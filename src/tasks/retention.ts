@@ -1,11 +1,11 @@
 import { versionWith } from '../core/state-rules.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import { type EndedTasks, endOf } from './ended-tasks.ts';
 import { earlierMaxDead, earlierRetentionMs } from './limits.ts';
 import type { QueueTally } from './queue-tally.ts';
 import { defaultSettingsIn } from './queues.ts';
-import type { TaskApplyContext } from './task-apply-context.ts';
 import type { StoredTask } from './stored-task.ts';
+import type { TaskApplyContext } from './task-apply-context.ts';
 import { defaultQueue } from './task.ts';
 
 // When ended tasks are removed. Dead ones have limits of their own, so that a flood of successes displaces none.

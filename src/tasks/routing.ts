@@ -1,7 +1,7 @@
 import { RE2JS } from 're2js';
 import { BoundedMap } from '../core/bounded-map.ts';
-import { globTest } from '../core/glob.ts';
 import type { LogIndex } from '../core/ids.ts';
+import { globTest } from '../core/text.ts';
 import { type Routed, type Rule, valueFor } from './rule.ts';
 
 /** Limit of the cache's entries. */

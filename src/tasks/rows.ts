@@ -1,5 +1,5 @@
 import { type TaskId, taskId } from '../core/ids.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import { byCreation, type Task } from './task.ts';
 
 // The tasks of a batch are its rows. They are numbered from 1 without holes, in the order of their submission.

@@ -1,4 +1,4 @@
-import type { Streak } from '../core/streaks.ts';
+import type { Streak } from '../core/collections.ts';
 import type { StoredTask } from './stored-task.ts';
 import { optionsWith } from './task-options.ts';
 import type { TaskExtras } from './task.ts';

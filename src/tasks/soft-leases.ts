@@ -2,13 +2,13 @@ import type { AgentId } from '../core/ids.ts';
 import type { Agent } from '../registry/agent.ts';
 import { isAgentClosed, isBreakerInForce, mayWorkIn, roomAt } from './gates/agent.ts';
 import { budgetGate } from './gates/budget.ts';
+import type { GateTables } from './gates/gate.ts';
 import { runningGate } from './gates/running.ts';
 import { unnamed } from './passing.ts';
 import { defaultSettings } from './queues.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
 import type { StoredTask } from './stored-task.ts';
 import type { Task } from './task.ts';
-import type { GateTables } from './gates/gate.ts';
 import { hasSlot, takeSlot } from './typed-slots.ts';
 import type { Demand } from './workers.ts';
 

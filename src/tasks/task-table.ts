@@ -1,10 +1,9 @@
+import { AgingMap } from '../core/aging-map.ts';
 import { assert, defined } from '../core/assert.ts';
-import { addToCount } from '../core/counts.ts';
+import { addToCount, streaksOf } from '../core/collections.ts';
 import type { AgentId, LogIndex, TaskId } from '../core/ids.ts';
 import { SteadyMap } from '../core/steady-map.ts';
-import { AgingMap } from '../core/aging-map.ts';
-import { streaksOf } from '../core/streaks.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import { CopyOnWriteViews, type Frozen } from '../registry/copy-on-write-views.ts';
 import { SortedList } from '../registry/sorted-list.ts';
 import { isRowOf, type StoredBatch } from './batches.ts';
@@ -18,8 +17,8 @@ import { PendingTasks, type PendingView } from './pending-tasks.ts';
 import { QueueTally } from './queue-tally.ts';
 import { byRow, comparedToRow } from './rows.ts';
 import { areSiblings, type Run, sumOver, runText } from './runs.ts';
-import { runMemory } from './task-memory.ts';
 import { StoredTask, type TaskChanges } from './stored-task.ts';
+import { runMemory } from './task-memory.ts';
 import {
   byCreation,
   byTurn,

@@ -1,12 +1,12 @@
 import { versionWith } from '../core/state-rules.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
 import { hasUnit, isFreeOfCharge } from './batches.ts';
 import { withAncestors } from './children.ts';
 import { isExhausted, spend } from './gates/budget.ts';
 import { maxUnits } from './limits.ts';
 import type { Queue } from './queues.ts';
-import { emitQueue, type TaskApplyContext } from './task-apply-context.ts';
 import type { StoredTask } from './stored-task.ts';
+import { emitQueue, type TaskApplyContext } from './task-apply-context.ts';
 import { type Amounts, millionthsOf, type Task } from './task.ts';
 
 /** The totals of an attempt so far, by unit, as an agent reports them. */

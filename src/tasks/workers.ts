@@ -21,10 +21,10 @@ import type { PendingGroup } from './open-groups.ts';
 import { type FreeAgent, Pool } from './pool.ts';
 import { hasRested } from './resting.ts';
 import type { SchedulerMemory } from './scheduler-memory.ts';
-import { strategies, type StrategyName } from './strategies/all.ts';
-import type { TypedSlots } from './typed-slots.ts';
 import { sourcePlaceOf } from './sources.ts';
+import { strategies, type StrategyName } from './strategies/all.ts';
 import { defaultQueue, isSuspect, namedAgentOf, type Task } from './task.ts';
+import type { TypedSlots } from './typed-slots.ts';
 import { isOpenPrompt, type Taker, unsuitedKindsFor, type WorkerKind, workerKindOf } from './worker-kinds.ts';
 
 /** From so many different requirements on, a round first finds out which types any free agent takes. */

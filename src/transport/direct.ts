@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { connect, type SecureContext, TLSSocket } from 'node:tls';
 import { peerIdFromString } from '@libp2p/peer-id';
-import { anySignal } from '../core/any-signal.ts';
+import { anySignal } from '../core/abort-signals.ts';
 import type { NodeId } from '../core/ids.ts';
 import { LinkCertificates } from './certificates.ts';
 import type { Ed25519PrivateKey } from './identity.ts';

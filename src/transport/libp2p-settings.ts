@@ -5,7 +5,7 @@ import { multiaddr, type Multiaddr } from '@multiformats/multiaddr';
 import type { Libp2p, Libp2pOptions } from 'libp2p';
 import { assert } from '../core/assert.ts';
 import type { NodeId } from '../core/ids.ts';
-import { linkVersions } from '../core/link-versions.ts';
+import { linkVersions } from '../core/links.ts';
 import { LinkCertificates } from './certificates.ts';
 import type { Ed25519PrivateKey } from './identity.ts';
 import { tlsWith } from './libp2p-tls.ts';

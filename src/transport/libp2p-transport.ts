@@ -1,6 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id';
 import { createLibp2p, type Libp2p } from 'libp2p';
-import { anySignal } from '../core/any-signal.ts';
+import { anySignal } from '../core/abort-signals.ts';
 import { assert } from '../core/assert.ts';
 import { messageOf } from '../core/errors.ts';
 import { type NodeId, nodeId } from '../core/ids.ts';

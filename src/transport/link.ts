@@ -1,8 +1,8 @@
 import { assert, defined } from '../core/assert.ts';
-import { localNetworkAdvice } from '../core/connect-errors.ts';
 import { messageOf } from '../core/errors.ts';
+import { localNetworkAdvice } from '../core/hosts.ts';
 import type { NodeId } from '../core/ids.ts';
-import { linkVersions } from '../core/link-versions.ts';
+import { linkVersions } from '../core/links.ts';
 import type { Logger } from '../core/logger.ts';
 import { FrameReceiver, type ReceiverParts } from './frame-receiver.ts';
 import { FrameSender, type SenderParts } from './frame-sender.ts';

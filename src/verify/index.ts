@@ -1,10 +1,10 @@
 import { checkCertificate, decodeCertificate, flawText, maxCertificateBytes } from '../byzantine/certificates/certificate.ts';
-import type { VerifySignature } from '../byzantine/crypto.ts';
-import { rememberSignatures } from '../byzantine/certificates/member-crypto.ts';
 import { successionAction } from '../byzantine/certificates/epoch-chain.ts';
-import type { EpochConfiguration } from '../byzantine/epoch.ts';
+import { rememberSignatures } from '../byzantine/certificates/member-crypto.ts';
+import type { VerifySignature } from '../byzantine/crypto.ts';
 import { digestOf } from '../byzantine/digest.ts';
 import { configurationDigest } from '../byzantine/encoding/encoding.ts';
+import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import { changeInSubject, changeVoteKind, changeVotePayload, checkResults } from '../core/change-vote.ts';
 import { nodeHashes, verifySignature } from '../crypto/node.ts';
 import {

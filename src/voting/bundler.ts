@@ -1,8 +1,8 @@
 import { type ProposalId, proposalLimits } from '../byzantine/proposal.ts';
 import type { Answer, Failure } from '../core/errors.ts';
 import type { Certificates } from './certificates.ts';
-import type { VoteProposer } from './vote-proposer.ts';
 import type { OwnBallots } from './own-ballots.ts';
+import type { VoteProposer } from './vote-proposer.ts';
 import { type OpenedVote, voteName, type VoteRequest } from './vote-views.ts';
 
 /**

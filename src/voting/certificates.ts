@@ -1,13 +1,13 @@
-import { BoundedMap } from '../core/bounded-map.ts';
 import { type Certificate, decodeCertificate } from '../byzantine/certificates/certificate.ts';
 import type { Hashes } from '../byzantine/crypto.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { Proposal, ProposalId } from '../byzantine/proposal.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import { copyBytes } from '../core/bytes.ts';
 import type { BootCounters } from './boot-counters.ts';
 import { CertificateQuota } from './certificate-quota.ts';
-import type { TurnChanges } from './turn.ts';
 import { mayBind, MembershipDecisions } from './membership-decisions.ts';
+import type { TurnChanges } from './turn.ts';
 import { byPolicyChange, certificateChange, forgetByPolicy, forgetCertificate, type StoredVotes } from './vote-records.ts';
 
 /** The most unknown votes to ask for at a time; the oldest are dropped first. */

@@ -1,6 +1,6 @@
+import { encodeRecord, type FrameRecord } from '../byzantine/channel/records.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
-import { encodeRecord, type FrameRecord } from '../byzantine/channel/records.ts';
 import { defined } from '../core/assert.ts';
 
 /**

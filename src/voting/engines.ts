@@ -1,6 +1,6 @@
-import { type Signable, maxBatch, signBatch } from '../byzantine/certificates/attestation.ts';
 import type { Ballot, Expiry } from '../byzantine/ballots/ballot.ts';
 import { expired } from '../byzantine/ballots/witness.ts';
+import { type Signable, maxBatch, signBatch } from '../byzantine/certificates/attestation.ts';
 import { encodeCertificate } from '../byzantine/certificates/certificate.ts';
 import { encodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
@@ -13,9 +13,9 @@ import type { VoteContext } from './context.ts';
 import type { EarlyRecords } from './early-records.ts';
 import type { EvidenceStore } from './evidence-store.ts';
 import { ExpiryPacer, isPaced } from './expiry-pacer.ts';
-import type { VoteInstance } from './vote-instance.ts';
-import type { OpenVotes } from './open-votes.ts';
 import { mayBind } from './membership-decisions.ts';
+import type { OpenVotes } from './open-votes.ts';
+import type { VoteInstance } from './vote-instance.ts';
 import type { VoteLinks } from './vote-links.ts';
 import { memoryChanges } from './vote-records.ts';
 

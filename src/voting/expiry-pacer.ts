@@ -1,9 +1,9 @@
 import type { MemberIndex } from '../byzantine/epoch.ts';
-import type { Clock } from '../core/clock.ts';
-import { byText } from '../core/text-order.ts';
+import { byText } from '../core/text.ts';
+import type { Clock } from '../core/time.ts';
 import { type BucketLimits, TokenBucket } from '../core/token-bucket.ts';
-import type { VoteInstance } from './vote-instance.ts';
 import { mayBind } from './membership-decisions.ts';
+import type { VoteInstance } from './vote-instance.ts';
 import { placesTakenBy } from './waiting-proposals.ts';
 
 /** A proposer's budget of votes that expire, counted as places of its room. */

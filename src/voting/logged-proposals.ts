@@ -3,9 +3,9 @@ import { decodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
 import { emptyBytes } from '../core/bytes.ts';
 import type { EnginesParts } from './engines.ts';
-import type { AskingStep, VoteInstance } from './vote-instance.ts';
-import type { RecordRouter } from './record-router.ts';
 import { mayBind } from './membership-decisions.ts';
+import type { RecordRouter } from './record-router.ts';
+import type { AskingStep, VoteInstance } from './vote-instance.ts';
 import { forgetRenewal, renewalChange, type Renewals } from './vote-records.ts';
 
 /** An open vote of this epoch, as the log has it. */

@@ -2,8 +2,8 @@ import { approval } from '../byzantine/certificates/guard.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId, SignedProposal } from '../byzantine/proposal.ts';
 import type { EarlyRecords } from './early-records.ts';
-import type { OpenVotes } from './open-votes.ts';
 import { maxOpenApprovals } from './membership-decisions.ts';
+import type { OpenVotes } from './open-votes.ts';
 
 /** Votes on the members are kept for the whole epoch. So an account pays for 64 at once, and then one in 10 minutes. */
 const burst = 64;

@@ -1,17 +1,17 @@
 import { isSuccession, nextConfiguration, sameMembersAfter, successionAction } from '../byzantine/certificates/epoch-chain.ts';
 import { approval, type GuardedAction, guardedKinds, payloadDigest } from '../byzantine/certificates/guard.ts';
+import { maxPolicyKinds } from '../byzantine/channel/records.ts';
 import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import { type Proposal, type ProposalId, proposalLimits } from '../byzantine/proposal.ts';
 import { byzantineQuorum } from '../byzantine/quorum.ts';
-import { maxPolicyKinds } from '../byzantine/channel/records.ts';
 import { type Answer, type Failure, failure } from '../core/errors.ts';
 import type { NodeId } from '../core/ids.ts';
 import type { Certificates } from './certificates.ts';
 import type { VoteContext } from './context.ts';
-import type { VoteInstance } from './vote-instance.ts';
-import type { OpenVotes } from './open-votes.ts';
 import { changeKey, endsSoon, maxOpenApprovals, type MembershipDecision, type MemberDiff, memberDiffOf } from './membership-decisions.ts';
+import type { OpenVotes } from './open-votes.ts';
+import type { VoteInstance } from './vote-instance.ts';
 import type { VoteQuestion, VoteRequest } from './vote-views.ts';
 
 interface OwnBallotsParts extends VoteContext {

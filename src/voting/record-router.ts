@@ -6,13 +6,13 @@ import { decodeSignedProposal, encodeSignedProposal } from '../byzantine/encodin
 import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId, SignedProposal } from '../byzantine/proposal.ts';
 import { priceOf, prices } from '../intake/budgets.ts';
-import { MembershipVoteAdmission } from './membership-vote-admission.ts';
 import type { RecordOfVote } from './early-records.ts';
 import type { Engines, EnginesParts } from './engines.ts';
-import type { VoteInstance } from './vote-instance.ts';
+import { mayBind } from './membership-decisions.ts';
+import { MembershipVoteAdmission } from './membership-vote-admission.ts';
 import type { OwnBallots } from './own-ballots.ts';
 import { RefusedProposals } from './refused-proposals.ts';
-import { mayBind } from './membership-decisions.ts';
+import type { VoteInstance } from './vote-instance.ts';
 
 const askForPolicyEveryMs = 500;
 

@@ -1,4 +1,5 @@
 import { abstain, type Ballot, type ProposalFacts, type SignedBallot } from '../byzantine/ballots/ballot.ts';
+import type { Witness } from '../byzantine/ballots/witness.ts';
 import type { Attestation, SignedAttestation } from '../byzantine/certificates/attestation.ts';
 import { Attestations } from '../byzantine/certificates/attestations.ts';
 import type { Certificate, Trust } from '../byzantine/certificates/certificate.ts';
@@ -8,7 +9,6 @@ import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { DoubleAttestation } from '../byzantine/evidence.ts';
 import type { SignedProposal } from '../byzantine/proposal.ts';
 import type { DurableVoteState } from '../byzantine/ready.ts';
-import type { Witness } from '../byzantine/ballots/witness.ts';
 import { equalBytes } from '../core/bytes.ts';
 import { type Saved, savedOf } from './vote-records.ts';
 

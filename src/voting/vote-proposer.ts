@@ -1,4 +1,3 @@
-import { BoundedMap } from '../core/bounded-map.ts';
 import { isSuccession } from '../byzantine/certificates/epoch-chain.ts';
 import { invalidField } from '../byzantine/certificates/proposal-validity.ts';
 import type { Hashes } from '../byzantine/crypto.ts';
@@ -7,13 +6,14 @@ import { encodeSignedProposal, proposalId, proposalMessage } from '../byzantine/
 import { type Proposal, type ProposalId, proposalLimits, type SignedProposal } from '../byzantine/proposal.ts';
 import { byzantineQuorum, faultTolerance, supportAmong } from '../byzantine/quorum.ts';
 import { defined } from '../core/assert.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import { type Answer, type Failure, failure } from '../core/errors.ts';
+import type { Certificates } from './certificates.ts';
 import type { VoteContext } from './context.ts';
+import { endsSoon, memberDiffOf } from './membership-decisions.ts';
 import type { OpenVotes } from './open-votes.ts';
 import type { OwnBallots } from './own-ballots.ts';
-import { endsSoon, memberDiffOf } from './membership-decisions.ts';
 import type { TurnChanges } from './turn.ts';
-import type { Certificates } from './certificates.ts';
 import type { VoteLinks } from './vote-links.ts';
 import { forgetRepeat, type RenewedVote, type Repeat, repeatChange } from './vote-records.ts';
 import type { OpenedVote, VoteRequest } from './vote-views.ts';

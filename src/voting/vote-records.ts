@@ -1,4 +1,3 @@
-import { BoundedMap } from '../core/bounded-map.ts';
 import type { Statement } from '../byzantine/agreement/statement.ts';
 import type { SignedExpiry } from '../byzantine/ballots/ballot.ts';
 import { decodeAccusation, encodeAccusation } from '../byzantine/channel/evidence-encoding.ts';
@@ -10,6 +9,7 @@ import { decodeSignedProposal, encodeSignedProposal } from '../byzantine/encodin
 import type { Accusation } from '../byzantine/evidence.ts';
 import type { Proposal, ProposalId, SignedProposal } from '../byzantine/proposal.ts';
 import type { DurableVoteState } from '../byzantine/ready.ts';
+import { BoundedMap } from '../core/bounded-map.ts';
 import { concatBytes, emptyBytes } from '../core/bytes.ts';
 import type { LogIndex } from '../core/ids.ts';
 import type { VoteChange, VoteRecord, VoteStore } from '../storage/store.ts';

@@ -1,10 +1,10 @@
-import { Authenticator } from '../byzantine/channel/authenticator.ts';
+import { expired, split } from '../byzantine/ballots/witness.ts';
 import type { Certificate } from '../byzantine/certificates/certificate.ts';
-import type { EpochConfiguration, MemberIndex } from '../byzantine/epoch.ts';
-import type { Accusation } from '../byzantine/evidence.ts';
 import type { GuardedAction } from '../byzantine/certificates/guard.ts';
 import { memberCrypto, rememberSignatures } from '../byzantine/certificates/member-crypto.ts';
-import { expired, split } from '../byzantine/ballots/witness.ts';
+import { Authenticator } from '../byzantine/channel/authenticator.ts';
+import type { EpochConfiguration, MemberIndex } from '../byzantine/epoch.ts';
+import type { Accusation } from '../byzantine/evidence.ts';
 import type { Proposal, ProposalId, SignedProposal } from '../byzantine/proposal.ts';
 import { assert } from '../core/assert.ts';
 import { type Answer, type Failure, failure } from '../core/errors.ts';
@@ -19,13 +19,13 @@ import { EarlyRecords } from './early-records.ts';
 import { Engines } from './engines.ts';
 import { EvidenceStore } from './evidence-store.ts';
 import { LoggedProposals } from './logged-proposals.ts';
-import { TurnChanges, AdaptiveTimeouts } from './turn.ts';
-import { RecordRouter } from './record-router.ts';
-import { VoteProposer, VotesByKey } from './vote-proposer.ts';
+import type { MembershipDecision } from './membership-decisions.ts';
 import { OpenVotes } from './open-votes.ts';
 import { OwnBallots } from './own-ballots.ts';
+import { RecordRouter } from './record-router.ts';
+import { TurnChanges, AdaptiveTimeouts } from './turn.ts';
 import { VoteLinks } from './vote-links.ts';
-import type { MembershipDecision } from './membership-decisions.ts';
+import { VoteProposer, VotesByKey } from './vote-proposer.ts';
 import type { HeldVotes, Renewals, StoredInstance } from './vote-records.ts';
 import {
   certifiedView,

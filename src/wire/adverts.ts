@@ -1,6 +1,6 @@
-import { maxBoot } from '../gossip/dot.ts';
 import { copyBytes } from '../core/bytes.ts';
 import type { NodeId } from '../core/ids.ts';
+import { maxBoot } from '../gossip/dot.ts';
 import type { Advert } from '../partition/advert.ts';
 import { pack, unpack } from './pack.ts';
 import { FieldReader } from './reader.ts';

@@ -1,4 +1,4 @@
-import { streaksOf } from '../core/streaks.ts';
+import { streaksOf } from '../core/collections.ts';
 
 /**
  * Neighbours in the answer to a claim that have the same fields: their number, the first of them, and a column for

@@ -1,6 +1,6 @@
 import { unreachable } from '../core/assert.ts';
 import type { AgentId, LogIndex, NodeId, TaskId, Term } from '../core/ids.ts';
-import { linkVersions } from '../core/link-versions.ts';
+import { linkVersions } from '../core/links.ts';
 import type { RaftMessage } from '../raft/messages.ts';
 import { maxProgress, maxProgressNoteLength } from '../state/bounds.ts';
 import type { EpochRecord } from '../state/members.ts';

@@ -6,9 +6,9 @@ import { bootOf, type Dot, maxCounter, vectorOf } from '../gossip/dot.ts';
 import type { GossipEntry, Sibling } from '../gossip/entry.ts';
 import { gossipLimits } from '../gossip/limits.ts';
 import type { BatchMessage, DeltaMessage, DigestMessage, GossipMessage, NeedMessage, Range } from '../gossip/messages.ts';
-import { readReport, type Report, reportFields } from './questions.ts';
 import { decodeBatch, readKey, readValue } from './gossip-batch.ts';
 import { gossipMark, pack, unpack, unpackFrame } from './pack.ts';
+import { readReport, type Report, reportFields } from './questions.ts';
 import { FieldReader } from './reader.ts';
 
 // Gossip frames. After gossipMark come a version, a kind and the cluster's tag. A batch is forwarded unchanged,

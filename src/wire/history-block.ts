@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { concatBytes } from '../core/bytes.ts';
+import { streaksOf } from '../core/collections.ts';
 import { taskId } from '../core/ids.ts';
-import { streaksOf } from '../core/streaks.ts';
 import { ByteFieldReader, ByteFieldWriter, setUint32 } from '../storage/bytes-cursor.ts';
 import { checksumOf } from '../storage/records.ts';
 import { groupsOfRecord, type HistoryRecord, type RecordPosition } from '../tasks/history-records.ts';

@@ -1,6 +1,6 @@
 import { copyBytes, emptyBytes } from '../core/bytes.ts';
+import type { Streak } from '../core/collections.ts';
 import type { TaskId } from '../core/ids.ts';
-import type { Streak } from '../core/streaks.ts';
 import { logbookRecords, readLogbook } from '../state/snapshot/logbook-records.ts';
 import { asAgent, asAmounts, asText, RecordFields, type SnapshotRecord } from '../state/snapshot/snapshot-fields.ts';
 import { noOwnFields, readExtras, readTask, writeExtras, writeTask } from '../state/snapshot/task-record.ts';

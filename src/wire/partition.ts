@@ -3,15 +3,15 @@ import { copyBytes } from '../core/bytes.ts';
 import { nodeId, taskId, type NodeId } from '../core/ids.ts';
 import type { DetectorMessage, MemberUpdate } from '../detector/messages.ts';
 import { maxIncarnation, maxUpdates } from '../detector/messages.ts';
+import type { Advert } from '../partition/advert.ts';
 import { splitClasses } from '../partition/classify.ts';
 import type { HealPart, HealReport } from '../partition/heal/heal-report.ts';
 import { maxListed } from '../partition/heal/heal-report.ts';
 import type { HealMessage } from '../partition/heal/heal.ts';
 import { maxDots, maxLeases, type Summary } from '../partition/heal/summary.ts';
-import type { Advert } from '../partition/advert.ts';
+import { type Places, placesOf, readAdvert, advertFields, advertSignatureBytes } from './adverts.ts';
 import { pack, partitionMark, unpackFrame } from './pack.ts';
 import { FieldReader } from './reader.ts';
-import { type Places, placesOf, readAdvert, advertFields, advertSignatureBytes } from './adverts.ts';
 
 const partitionVersion = 3;
 const chainBytes = 32;

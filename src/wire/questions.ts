@@ -23,8 +23,8 @@ import {
 import { Flaw } from '../state/field.ts';
 import { usageField } from '../state/work-fields.ts';
 import { maxUnits } from '../tasks/limits.ts';
-import type { UsageReport } from '../tasks/usage.ts';
 import type { TypedSlots } from '../tasks/typed-slots.ts';
+import type { UsageReport } from '../tasks/usage.ts';
 import { autopilotFields, type AutopilotReport, readAutopilot } from './autopilot.ts';
 import { decodeGuarded, encodeGuarded, type GuardedEntry } from './guarded.ts';
 import { maxChunkBytes, maxClaimWaitMs, maxEntryBytes, maxFrameMembers, maxSnapshotChunks } from './limits.ts';

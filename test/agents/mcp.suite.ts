@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
-import { json, post, until } from '../support/polling.ts';
-import { executable } from '../support/processes/executable.ts';
 import { done } from '../support/coding-tools/cases.ts';
 import { type Home, homeFor } from '../support/coding-tools/home.ts';
 import { type Model, startModel } from '../support/coding-tools/model.ts';
+import { json, post, until } from '../support/polling.ts';
+import { executable } from '../support/processes/executable.ts';
 
 type Call = readonly [tool: string, input?: object];
 

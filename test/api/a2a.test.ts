@@ -3,8 +3,8 @@ import { type Client, ClientFactory } from '@a2a-js/sdk/client';
 import { TaskNotCancelableError, TaskNotFoundError } from '@a2a-js/sdk/errors';
 import { expect } from 'chai';
 import { createClient, createWorker, FatalTaskError, type QuorateClient, type Worker } from '../../src/client/index.ts';
-import { until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { until } from '../support/polling.ts';
 
 const errorOf = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);
 const messageOf = (messageId: string, fields: object = {}) => ({ messageId, role: 'ROLE_USER', parts: [{ text: messageId }], ...fields });

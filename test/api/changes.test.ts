@@ -1,12 +1,12 @@
 import { expect } from 'chai';
-import { checkVoting } from '../../src/coding/change/approval.ts';
 import { createClient, createWorker, FatalTaskError, type QuorateClient, type Worker } from '../../src/client/index.ts';
+import { checkVoting } from '../../src/coding/change/approval.ts';
 import type { ChangeAnswer } from '../../src/contract/coding/reviews.ts';
 import { taskId } from '../../src/core/ids.ts';
 import { namedAgentOf } from '../../src/tasks/task.ts';
-import { runWith } from '../support/processes/run.ts';
-import { json, post, posting, until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { json, post, posting, until } from '../support/polling.ts';
+import { runWith } from '../support/processes/run.ts';
 
 const base = 'b'.repeat(40);
 const commit = 'c'.repeat(40);

@@ -6,8 +6,8 @@ import { agentId, taskId } from '../../src/core/ids.ts';
 import type { Interruption, NodeService } from '../../src/node/service.ts';
 import type { HandedTask } from '../../src/replica/work/claims.ts';
 import { maxReturns } from '../../src/tasks/limits.ts';
-import { until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { until } from '../support/polling.ts';
 
 const changedBy = (changed: Partial<NodeService>) => (service: NodeService) =>
   new Proxy(service, {

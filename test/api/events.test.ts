@@ -2,12 +2,12 @@ import { EventEmitter, setMaxListeners } from 'node:events';
 import { expect } from 'chai';
 import { eventRoutes } from '../../src/api/routes/events.ts';
 import { EventFeed } from '../../src/api/stream/events.ts';
-import { eventTurns } from '../../src/intake/stream-limits.ts';
-import { EventLog, type NodeEvent, type ToldEvent, toldOf } from '../../src/replica/event-log.ts';
 import { ClusterHttp } from '../../src/client/link/http.ts';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import { systemTimers } from '../../src/core/system-time.ts';
+import { eventTurns } from '../../src/intake/stream-limits.ts';
 import type { NodeService } from '../../src/node/service.ts';
+import { EventLog, type NodeEvent, type ToldEvent, toldOf } from '../../src/replica/event-log.ts';
 import { localNode } from '../support/api/local-node.ts';
 
 /** The route at a node that has these parts, and a long log. */

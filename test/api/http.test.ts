@@ -3,8 +3,8 @@ import { connect } from 'node:net';
 import { expect } from 'chai';
 import { QuorateClient } from '../../src/client/index.ts';
 import { realSurroundings } from '../../src/client/surroundings.ts';
-import { until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { until } from '../support/polling.ts';
 
 interface Answer {
   readonly status: number;

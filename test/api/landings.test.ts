@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { createClient, createWorker, type QuorateClient, type TaskContext, type Worker } from '../../src/client/index.ts';
 import type { ChangeAnswer } from '../../src/contract/coding/reviews.ts';
-import { json, post, posting, until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { json, post, posting, until } from '../support/polling.ts';
 
 const base = 'b'.repeat(40);
 const commit = 'c'.repeat(40);

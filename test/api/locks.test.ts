@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/index.ts';
-import { run } from '../support/processes/run.ts';
-import { until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { until } from '../support/polling.ts';
+import { run } from '../support/processes/run.ts';
 
 describe('api: locks', () => {
   let node: LocalNode;

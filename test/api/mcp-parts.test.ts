@@ -1,8 +1,8 @@
 import type { Client } from '@modelcontextprotocol/client';
 import { expect } from 'chai';
-import { until } from '../support/polling.ts';
-import { joinAs, modernAt, type Use } from '../support/api/mcp-clients.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { joinAs, modernAt, type Use } from '../support/api/mcp-clients.ts';
+import { until } from '../support/polling.ts';
 
 /** The texts of all fields that a call leaves out. Checks that Codex would cut none of the results. */
 async function omittedBy(use: Use, tool: string, input = {}): Promise<Record<string, string>> {

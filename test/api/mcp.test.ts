@@ -9,10 +9,10 @@ import { StdioClientTransport as OldStdio } from '@modelcontextprotocol/sdk/clie
 import { StreamableHTTPClientTransport as OldHttp } from '@modelcontextprotocol/sdk/client/streamableHttp.js';
 import { expect } from 'chai';
 import { nameFrom } from '../../src/mcp/tools/agents.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { dataOf, joinAs, modernAt, poll, taskOf, tasksAt, type Use, useOf } from '../support/api/mcp-clients.ts';
 import { json, post, until } from '../support/polling.ts';
 import { executable } from '../support/processes/executable.ts';
-import { dataOf, joinAs, modernAt, poll, taskOf, tasksAt, type Use, useOf } from '../support/api/mcp-clients.ts';
-import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 let local: LocalNode;
 let client: Client;

@@ -4,11 +4,11 @@ import { auditedCommandsOf } from '../../src/node/disk/audited-log.ts';
 import { createJoinToken, joinRequest, readJoinToken } from '../../src/node/members/join-token.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { createIdentity } from '../../src/transport/identity.ts';
-import { newIdentity } from '../support/transport.ts';
+import { localNode } from '../support/api/local-node.ts';
 import { json, posting, until } from '../support/polling.ts';
 import { inProcess } from '../support/processes/executable.ts';
 import { ProcessCluster } from '../support/processes/process-cluster.ts';
-import { localNode } from '../support/api/local-node.ts';
+import { newIdentity } from '../support/transport.ts';
 
 describe('api: members', function () {
   this.timeout(60_000);

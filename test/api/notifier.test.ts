@@ -5,10 +5,10 @@ import { createClient, createWorker, type QuorateClient, type TaskContext } from
 import { stallNote } from '../../src/core/stalls.ts';
 import { forNewCluster, tellsSecret } from '../../src/state/snapshot/snapshot.ts';
 import { ClusterState } from '../../src/state/state.ts';
-import { runWith } from '../support/processes/run.ts';
-import { post, until } from '../support/polling.ts';
-import { WebReceiver } from '../support/processes/web-receiver.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { post, until } from '../support/polling.ts';
+import { runWith } from '../support/processes/run.ts';
+import { WebReceiver } from '../support/processes/web-receiver.ts';
 
 describe('api: summaries of batches @slow', function () {
   this.timeout(60_000);

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { sessionRoutes } from '../../src/api/routes/sessions.ts';
 import { createClient, type QuorateClient } from '../../src/index.ts';
-import { run, runWith } from '../support/processes/run.ts';
-import { until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { until } from '../support/polling.ts';
+import { run, runWith } from '../support/processes/run.ts';
 
 describe('api: sessions, and reads with maxAge', () => {
   let node: LocalNode;

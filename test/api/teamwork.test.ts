@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createClient, type QuorateClient, type QuorateError } from '../../src/client/index.ts';
-import { until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { until } from '../support/polling.ts';
 
 const codeOf = (promise: Promise<unknown>): Promise<unknown> => promise.catch(({ code }: QuorateError) => code);
 

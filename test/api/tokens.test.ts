@@ -16,8 +16,8 @@ import { ClusterState } from '../../src/state/state.ts';
 import { type Scope, scopes } from '../../src/state/tokens.ts';
 import { FieldReader } from '../../src/wire/reader.ts';
 import { encodeStreamMessage } from '../../src/wire/stream.ts';
-import { until } from '../support/polling.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { until } from '../support/polling.ts';
 
 const operation = z.object({ security: z.array(z.record(z.string(), z.array(z.string()))) });
 const openApi = z.object({ paths: z.record(z.string(), z.record(z.string(), operation)) });

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { createClient, createWorker } from '../../src/index.ts';
-import { until } from '../support/polling.ts';
-import { modernAt } from '../support/api/mcp-clients.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
+import { modernAt } from '../support/api/mcp-clients.ts';
+import { until } from '../support/polling.ts';
 
 const parentOf = (digit: string): string => `00-${digit.repeat(32)}-${'b'.repeat(16)}-01`;
 const traceparent = parentOf('a');

@@ -1,14 +1,14 @@
 import { mock } from 'node:test';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../src/client/client.ts';
-import type { WorkerTask } from '../../src/client/worker/handler.ts';
 import type { AgentRegistration, SeatState } from '../../src/client/types.ts';
+import type { WorkerTask } from '../../src/client/worker/handler.ts';
 import { createWorker, type Worker } from '../../src/client/worker/worker.ts';
 import { failure, QuorateError } from '../../src/core/errors.ts';
 import type { NodeService } from '../../src/node/service.ts';
+import { type LocalNode, localNode } from '../support/api/local-node.ts';
 import { until } from '../support/polling.ts';
 import { eventually } from '../support/transport.ts';
-import { type LocalNode, localNode } from '../support/api/local-node.ts';
 
 /** How far the routes see the log's time ahead. */
 let aheadMs = 0;

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
-import { Engine } from '../../src/byzantine/engine.ts';
+import { proposalNumber } from '../../sim/votes/light-crypto.ts';
 import type { ProposalFacts } from '../../src/byzantine/ballots/ballot.ts';
 import type { Witness } from '../../src/byzantine/ballots/witness.ts';
 import { expired } from '../../src/byzantine/ballots/witness.ts';
-import { proposalNumber } from '../../sim/votes/light-crypto.ts';
+import { Engine } from '../../src/byzantine/engine.ts';
 import { Signing } from '../support/votes/byzantine.ts';
 
 /** Five members, so that one may lie and four are a quorum; two items, four ballots for an option. */

@@ -1,12 +1,12 @@
 import { expect } from 'chai';
+import { proposalNumber } from '../../sim/votes/light-crypto.ts';
+import type { Statement } from '../../src/byzantine/agreement/statement.ts';
+import { expired, type Witness } from '../../src/byzantine/ballots/witness.ts';
 import type { EngineOptions } from '../../src/byzantine/engine.ts';
 import { Engine } from '../../src/byzantine/engine.ts';
 import type { ByzantineMessage, StatementMessage } from '../../src/byzantine/messages.ts';
 import type { DurableVoteState, EngineReady } from '../../src/byzantine/ready.ts';
 import { emptyVoteState } from '../../src/byzantine/ready.ts';
-import type { Statement } from '../../src/byzantine/agreement/statement.ts';
-import { expired, type Witness } from '../../src/byzantine/ballots/witness.ts';
-import { proposalNumber } from '../../sim/votes/light-crypto.ts';
 import { proposalFacts, Signing, statement, vote, x, y } from '../support/votes/byzantine.ts';
 
 const sign = new Signing();

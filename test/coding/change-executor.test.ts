@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createClient, createWorker } from '../../src/client/index.ts';
-import { shellDriver } from '../../src/executor/drivers/shell.ts';
 import { createChangeExecutor } from '../../src/coding/change-executor.ts';
+import { shellDriver } from '../../src/executor/drivers/shell.ts';
 import { localNode } from '../support/api/local-node.ts';
 import { Shop } from '../support/executor/shop.ts';
 

@@ -3,7 +3,7 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect } from 'chai';
-import { anySignal } from '../../src/core/any-signal.ts';
+import { anySignal } from '../../src/core/abort-signals.ts';
 
 describe('anySignal', () => {
   it('aborts with the reason of the first source, also of one that has aborted before', () => {

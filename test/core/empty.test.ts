@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { empty } from '../../src/core/empty.ts';
+import { empty } from '../../src/core/collections.ts';
 
 describe('core: empty', () => {
   it('clears a collection only if it has something', () => {

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect } from 'chai';
 import { parse } from 'smol-toml';
+import { bareContext } from '../../daemon/cli/context.ts';
 import { bridgeVariables } from '../../daemon/commands/mcp/client-files.ts';
 import { createProgram } from '../../daemon/program.ts';
-import { bareContext } from '../../daemon/cli/context.ts';
 
 describe('daemon: mcp install', () => {
   const executable = "/opt/my café's bin/quorate";

@@ -1,4 +1,3 @@
-import { expect } from 'chai';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -6,17 +5,18 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
 import type { Command, Option } from 'commander';
 import { durationMs, durationText, pairs, seconds } from '../../daemon/cli/arguments.ts';
-import { createProgram } from '../../daemon/program.ts';
+import { bareContext } from '../../daemon/cli/context.ts';
+import { exitCodeOf } from '../../daemon/cli/errors.ts';
 import { eventText } from '../../daemon/commands/events.ts';
 import { keyTexts } from '../../daemon/node/keys.ts';
-import { bareContext } from '../../daemon/cli/context.ts';
+import { createProgram } from '../../daemon/program.ts';
+import { nearest } from '../../src/core/text.ts';
 import { version } from '../../src/core/version.ts';
-import { nearest } from '../../src/core/edit-distance.ts';
-import { run, runWith } from '../support/processes/run.ts';
-import { exitCodeOf } from '../../daemon/cli/errors.ts';
 import { executable } from '../support/processes/executable.ts';
+import { run, runWith } from '../support/processes/run.ts';
 
 const commandsIn = (help: string): string[] => help.match(/(?<=^ {2})\w+/gm) ?? [];
 

@@ -2,10 +2,10 @@ import { expect } from 'chai';
 import { type NodeId, nodeId } from '../../src/core/ids.ts';
 import type { SealedBatch } from '../../src/gossip/batch.ts';
 import type { Dot } from '../../src/gossip/dot.ts';
-import { gossipLimits } from '../../src/gossip/limits.ts';
 import type { Moment } from '../../src/gossip/gossip.ts';
-import { Budgets } from '../../src/intake/budgets.ts';
+import { gossipLimits } from '../../src/gossip/limits.ts';
 import type { DeltaMessage, GossipMessage } from '../../src/gossip/messages.ts';
+import { Budgets } from '../../src/intake/budgets.ts';
 import { Circle, at, dot, n1, n2, n3, sibling, text } from './support.ts';
 
 describe('gossip: batches', () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { KnownMembers } from '../../src/gossip/known-members.ts';
+import { KnownMembers } from '../../src/gossip/gossip.ts';
 import { n1, n2, n3, n4 } from './support.ts';
 
 describe('gossip: the known members', () => {

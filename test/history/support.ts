@@ -1,7 +1,7 @@
-import { EventQueue } from '../../sim/event-queue.ts';
 import { cancellable } from '../../sim/clients/surroundings.ts';
+import { EventQueue } from '../../sim/event-queue.ts';
 import { HistoryDisk } from '../../sim/storage/history-disk.ts';
-import { tinyHistoryLimits } from '../../sim/world/history-limits.ts';
+import { tinyHistoryLimits } from '../../sim/world/node-process.ts';
 import { type NodeId, nodeId, taskId } from '../../src/core/ids.ts';
 import { silentLogger } from '../../src/core/logger.ts';
 import { TaskHistory } from '../../src/history/history.ts';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { ReadThrottle, type Pausable } from '../../src/intake/read-throttle.ts';
 import { defined } from '../../src/core/assert.ts';
+import { ReadThrottle, type Pausable } from '../../src/intake/read-throttle.ts';
 
 describe('intake: connections whose reads take long', () => {
   let turns: (() => void)[];

@@ -9,10 +9,10 @@ import { shellDriver } from '../../src/executor/drivers/shell.ts';
 import { minimalPrompt } from '../../src/executor/drivers/trouble.ts';
 import { createExecutor } from '../../src/executor/executor.ts';
 import { ModelDriver } from '../../src/models/model-driver.ts';
-import { type ModelCall, type ModelMove, ScriptedModel } from '../support/executor/scripted-model.ts';
 import { type LocalNode, localNode } from '../support/api/local-node.ts';
-import { runWith } from '../support/processes/run.ts';
+import { type ModelCall, type ModelMove, ScriptedModel } from '../support/executor/scripted-model.ts';
 import { json, posting, until } from '../support/polling.ts';
+import { runWith } from '../support/processes/run.ts';
 
 const key = 'sk-made-up-for-this-test';
 const answerSchema = schemaOfFields('score: int');

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { expect } from 'chai';
 import { schemaOfFields } from '../../src/contract/answer-fields.ts';
 import { checkTemplate, renderTemplate } from '../../src/contract/template.ts';
-import { checkFor } from '../../src/json-schema/schema-check.ts';
 import { promptOf } from '../../src/executor/drivers/prompt.ts';
+import { checkFor } from '../../src/json-schema/schema-check.ts';
 
 const renderings: readonly (readonly [string, unknown, string])[] = [
   ['{{a}} {{ b }}', { a: '{{b}} $& \\1 <&>', b: '007' }, '{{b}} $& \\1 <&> 007'],

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { type ChatReply, chatReplyOf } from '../../src/models/chat-reply.ts';
-import { QuotaRefusals } from '../../src/models/quota-refusals.ts';
+import { QuotaRefusals } from '../../src/models/model-driver.ts';
 
 const replyOf = (status: number, body: unknown): ChatReply =>
   chatReplyOf({ url: 'URL', sent: '', status, headers: {}, body: JSON.stringify(body) });

@@ -1,11 +1,11 @@
-import { expect } from 'chai';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { expect } from 'chai';
 import { createIdentity, type Node, type NodeConfig, startNode } from '../../src/index.ts';
+import { soleNode } from '../support/api/sole-node.ts';
 import { until } from '../support/polling.ts';
 import { freePorts } from '../support/processes/ports.ts';
-import { soleNode } from '../support/api/sole-node.ts';
 
 describe('node: a start that fails', () => {
   it('stops all that had started: a taken peer port is the only thing that is reported', async () => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { codeOf } from '../../src/core/errors.ts';
-import { ReadLimiter } from '../../src/node/history/read-limiter.ts';
+import { ReadLimiter } from '../../src/node/history/history-service.ts';
 
 describe('node: turns of reads of the history', () => {
   it('runs 4 at a time, lets 256 wait, and half as many of one token', async () => {

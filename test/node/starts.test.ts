@@ -1,7 +1,7 @@
-import { expect } from 'chai';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'chai';
 import { filesIn } from '../../src/storage/files.ts';
 import { promiseOf } from '../../src/storage/routine.ts';
 import { countBoot, markAsOlderCopy, nextBoot } from '../../src/storage/start-files.ts';

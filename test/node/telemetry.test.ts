@@ -1,11 +1,11 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
-import { QueueStats } from '../../src/node/work/queue-stats.ts';
 import type { TraceSpan } from '../../src/node/telemetry/spans.ts';
 import { TaskMetrics } from '../../src/node/telemetry/task-metrics.ts';
 import { isChosen, submitterOf, traceparentOf, type TraceShares } from '../../src/node/telemetry/trace-context.ts';
 import { idSeedOf, spanIdOf, traceIdOf } from '../../src/node/telemetry/trace-ids.ts';
 import { Traces } from '../../src/node/telemetry/traces.ts';
+import { QueueStats } from '../../src/node/work/queue-stats.ts';
 import { type Command, notYetKnown } from '../../src/state/commands.ts';
 import { settings, work, WorkLog } from '../support/state/work-log.ts';
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
-import { majority } from '../../src/core/quorum.ts';
 import type { NodeId } from '../../src/core/ids.ts';
+import { majority } from '../../src/core/quorum.ts';
 import { classify, type SplitClass, withToldSides } from '../../src/partition/classify.ts';
 import { Matrix } from '../../src/partition/matrix.ts';
 import { groups, type Hears, nodes, Observer, advert } from '../support/partition.ts';

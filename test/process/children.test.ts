@@ -7,8 +7,8 @@ import { expect } from 'chai';
 import { listByPs } from '../../src/process/process-list.ts';
 import { Subprocess } from '../../src/process/subprocess.ts';
 import { localNode } from '../support/api/local-node.ts';
-import { run, runWith } from '../support/processes/run.ts';
 import { until } from '../support/polling.ts';
+import { run, runWith } from '../support/processes/run.ts';
 
 function runs(pid: number): boolean {
   try {

@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { nodeId } from '../../src/core/ids.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { Entry, RequestVote, RequestVoteResponse } from '../../src/raft/messages.ts';
-import { decodeRejoin, encodeRejoin, endsRejoining, RejoinTracker, Readmission, saysEmpty } from '../../src/raft/rejoin.ts';
 import { isCertainLoss, rejoinCodeOf, type RejoinState, wholeNode } from '../../src/raft/rejoin-state.ts';
+import { decodeRejoin, encodeRejoin, endsRejoining, RejoinTracker, Readmission, saysEmpty } from '../../src/raft/rejoin.ts';
 import { drain, entry, makeRaft, n1, n2, n3, n4, ofType, requestVote } from '../support/raft/network.ts';
 import { hardState, three, vote } from './script.ts';
 

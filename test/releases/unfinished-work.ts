@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { parse } from 'csv-parse/sync';
 import { freeRange } from '../../daemon/node/addresses.ts';
-import { until } from '../support/polling.ts';
-import { saved, tableIn } from '../support/executor/workbooks.ts';
 import { type Build, today } from '../support/build.ts';
+import { saved, tableIn } from '../support/executor/workbooks.ts';
+import { until } from '../support/polling.ts';
 import type { Run } from './programs.ts';
 import { call } from './stored-data.ts';
 

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
+import type { Entry } from '../../src/raft/messages.ts';
 import { Applier } from '../../src/replica/applier.ts';
 import { GuardedLog } from '../../src/replica/guarded/guarded-log.ts';
-import type { Entry } from '../../src/raft/messages.ts';
-import type { StateEvent } from '../../src/tasks/events.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import type { StateEvent } from '../../src/tasks/events.ts';
 import { encodeEntry, encodeSessionCommand } from '../../src/wire/commands.ts';
 import { contextOf } from './support.ts';
 

@@ -1,23 +1,23 @@
 import type { VirtualNetwork } from '../../sim/world/network.ts';
 import { simulatedKeys } from '../../sim/world/simulated-keys.ts';
 import { nodeId } from '../../src/core/ids.ts';
-import { SeededRandom } from '../../src/core/random.ts';
 import { silentLogger } from '../../src/core/logger.ts';
+import { SeededRandom } from '../../src/core/random.ts';
 import { Budgets } from '../../src/intake/budgets.ts';
 import { configurationOf } from '../../src/raft/configuration.ts';
-import { ElectionProofs } from '../../src/replica/liars/election-proofs.ts';
 import type { Context } from '../../src/replica/context.ts';
 import { EventLog } from '../../src/replica/event-log.ts';
-import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';
-import type { DispatchParts } from '../../src/replica/work/dispatch.ts';
 import { HeardPeers } from '../../src/replica/heard-peers.ts';
-import { Liveness } from '../../src/replica/work/liveness.ts';
+import { ElectionProofs } from '../../src/replica/liars/election-proofs.ts';
 import { LogTime } from '../../src/replica/log-time.ts';
 import { FrameOutbox } from '../../src/replica/outbox.ts';
 import { makeRaft, newCounters, type ReplicaOptions, type ReplicaPorts } from '../../src/replica/replica-options.ts';
 import { TurnScheduler } from '../../src/replica/turn-scheduler.ts';
+import type { DispatchParts } from '../../src/replica/work/dispatch.ts';
+import { Liveness } from '../../src/replica/work/liveness.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { emptyDisk, MemoryStore } from '../../src/storage/memory-store.ts';
+import { SchedulerMemory } from '../../src/tasks/scheduler-memory.ts';
 import { decodeFrame } from '../../src/wire/frames.ts';
 
 /** Loses all frames to a node that have entries, until the returned function is called. */

@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import type { GuardedCommand } from '../../src/state/enact.ts';
 import type { CommandResult } from '../../src/state/results.ts';
 import { isPlain } from '../../src/state/secrets.ts';
-import type { StateLimits } from '../../src/tasks/limits.ts';
 import { ClusterState } from '../../src/state/state.ts';
+import type { StateLimits } from '../../src/tasks/limits.ts';
 import { a1, Log, registration, startTs, submission, t1 } from '../support/state/log.ts';
 
 /** A log that also takes guarded commands. */

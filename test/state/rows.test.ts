@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { registrationOf } from '../../sim/balance/bare-leader.ts';
-import { StateDriver } from '../../sim/drill/state-driver.ts';
 import { rowsLike } from '../../sim/drill/rows.ts';
+import { StateDriver } from '../../sim/drill/state-driver.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import { stepsCapability } from '../../src/core/steps.ts';

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { peerIdOf } from '../../src/byzantine/encoding/peer-id.ts';
 import { nodeId } from '../../src/core/ids.ts';
+import { signingKey } from '../../src/crypto/node.ts';
 import type { SealedShare, SealedValue } from '../../src/crypto/sealed-records.ts';
 import { textOfBytes } from '../../src/crypto/sealed-value.ts';
-import { signingKey } from '../../src/crypto/node.ts';
 import type { CommandOf } from '../../src/state/commands.ts';
 import type { GuardedCommand } from '../../src/state/enact.ts';
 import { handedText, type SecretOpening, sealKeyText, splitText, takenText } from '../../src/state/secrets.ts';

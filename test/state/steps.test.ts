@@ -9,8 +9,8 @@ import { Flaw } from '../../src/state/field.ts';
 import { reasonsOf } from '../../src/tasks/gates/explain.ts';
 import { logbookOf } from '../../src/tasks/task.ts';
 import { spentBy } from '../../src/tasks/usage.ts';
-import { StepLog } from '../support/state/step-log.ts';
 import { a1 } from '../support/state/log.ts';
+import { StepLog } from '../support/state/step-log.ts';
 import { settings, work } from '../support/state/work-log.ts';
 
 const signal = (name: string, value = 'null') => ({ op: 'SignalTask', task: taskId('p'), name, value }) as const;

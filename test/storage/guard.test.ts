@@ -2,9 +2,9 @@ import { constants } from 'node:fs';
 import { readdir, readFile, readlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { decodeSlots, encodeSlot, type GuardSlot } from '../../src/storage/guard.ts';
-import { GuardFiles, readGuardFiles } from '../../src/storage/guard-files.ts';
 import { readWithRetries } from '../../src/storage/files.ts';
+import { GuardFiles, readGuardFiles } from '../../src/storage/guard-files.ts';
+import { decodeSlots, encodeSlot, type GuardSlot } from '../../src/storage/guard.ts';
 import { Damage } from '../../src/storage/storage-error.ts';
 import { withDirectory } from '../support/storage.ts';
 

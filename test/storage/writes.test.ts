@@ -1,10 +1,10 @@
 import { expect } from 'chai';
+import { VirtualDisk } from '../../sim/storage/virtual-disk.ts';
+import { VirtualEngine } from '../../sim/storage/virtual-engine.ts';
 import type { StorageEngine, Operation } from '../../src/storage/engine.ts';
 import { headKey } from '../../src/storage/keys.ts';
 import { type OpenedStore, openStore } from '../../src/storage/opening.ts';
 import { runRoutine } from '../../src/storage/routine.ts';
-import { VirtualDisk } from '../../sim/storage/virtual-disk.ts';
-import { VirtualEngine } from '../../sim/storage/virtual-engine.ts';
 import { compact, entries, entry, identity, meta, noise, save, saveSnapshot, settled } from '../support/storage.ts';
 
 /** An engine that records its calls. */

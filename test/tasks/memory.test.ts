@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { taskId } from '../../src/core/ids.ts';
-import { PendingTasks } from '../../src/tasks/pending-tasks.ts';
-import type { StoredTask } from '../../src/tasks/stored-task.ts';
 import { TaskMaker } from '../../src/state/task-maker.ts';
+import { PendingTasks } from '../../src/tasks/pending-tasks.ts';
 import { newQueue } from '../../src/tasks/queues.ts';
+import type { StoredTask } from '../../src/tasks/stored-task.ts';
 import { collectGarbage } from '../support/garbage.ts';
 import { startTs, submission } from '../support/state/log.ts';
 

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { drillRuns } from '../../sim/drill/runs.ts';
+import { streaksOf } from '../../src/core/collections.ts';
 import { type AgentId, taskId } from '../../src/core/ids.ts';
 import { SeededRandom } from '../../src/core/random.ts';
-import { streaksOf } from '../../src/core/streaks.ts';
 import type { Command, CommandOf } from '../../src/state/commands.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import type { Assignment } from '../../src/tasks/choices.ts';

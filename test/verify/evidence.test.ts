@@ -1,14 +1,14 @@
 import { expect } from 'chai';
-import { encodeConfiguration } from '../../src/byzantine/encoding/encoding.ts';
 import { nextConfiguration, successionAction } from '../../src/byzantine/certificates/epoch-chain.ts';
-import type { Evidence } from '../../src/byzantine/evidence.ts';
+import { encodeConfiguration } from '../../src/byzantine/encoding/encoding.ts';
 import { publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
+import type { Evidence } from '../../src/byzantine/evidence.ts';
 import { defined } from '../../src/core/assert.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import { evidenceDocument } from '../../src/verify/document.ts';
 import { verifyEvidence } from '../../src/verify/index.ts';
-import { Electorate, fixedSeeds } from '../support/votes/electorate.ts';
 import { statement, x, y } from '../support/votes/byzantine.ts';
+import { Electorate, fixedSeeds } from '../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
 const proposal = electorate.proposal();

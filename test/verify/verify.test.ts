@@ -1,19 +1,19 @@
-import { expect } from 'chai';
-import { decodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
-import * as fc from 'fast-check';
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
+import * as fc from 'fast-check';
+import { decodeCertificate } from '../../src/byzantine/certificates/certificate.ts';
+import { nextConfiguration, successionAction } from '../../src/byzantine/certificates/epoch-chain.ts';
 import { digest } from '../../src/byzantine/digest.ts';
 import { encodeConfiguration } from '../../src/byzantine/encoding/encoding.ts';
-import { nextConfiguration, successionAction } from '../../src/byzantine/certificates/epoch-chain.ts';
 import { publicKeyOf } from '../../src/byzantine/encoding/peer-id.ts';
 import { defined } from '../../src/core/assert.ts';
 import { nodeHashes, verifySignature } from '../../src/crypto/node.ts';
-import { certificateVerifier, type Expectation, type Objection, verifyApproval, verifyCertificate } from '../../src/verify/index.ts';
 import type { FileText } from '../../src/verify/chain.ts';
 import { certificateDocument } from '../../src/verify/document.ts';
+import { certificateVerifier, type Expectation, type Objection, verifyApproval, verifyCertificate } from '../../src/verify/index.ts';
 import { Electorate, fixedSeeds, someDigest } from '../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);

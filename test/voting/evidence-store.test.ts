@@ -1,11 +1,11 @@
 import { expect } from 'chai';
 import type { Evidence } from '../../src/byzantine/evidence.ts';
+import { silentLogger } from '../../src/core/logger.ts';
 import { EvidenceStore } from '../../src/voting/evidence-store.ts';
 import { TurnChanges } from '../../src/voting/turn.ts';
-import { Electorate, someDigest } from '../support/votes/electorate.ts';
-import { statement, x, y } from '../support/votes/byzantine.ts';
-import { silentLogger } from '../../src/core/logger.ts';
 import { evidenceChange, type KeptAccusation } from '../../src/voting/vote-records.ts';
+import { statement, x, y } from '../support/votes/byzantine.ts';
+import { Electorate, someDigest } from '../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
 const { configuration } = electorate;

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
-import { Journal } from '../../src/voting/journal.ts';
 import type { VoteChange, VoteRecord } from '../../src/storage/store.ts';
+import { Journal } from '../../src/voting/journal.ts';
 
 const lettersOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 const isShortLived = (key: Uint8Array): boolean => key[0] === 's'.charCodeAt(0);

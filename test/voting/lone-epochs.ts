@@ -6,8 +6,8 @@ import { Budgets } from '../../src/intake/budgets.ts';
 import type { VoteChange } from '../../src/storage/store.ts';
 import { VoteEpochs } from '../../src/voting/vote-epochs.ts';
 import type { Voting } from '../../src/voting/voting.ts';
-import { electorate, nodeOf } from './lone-member.ts';
 import { Disk } from '../support/votes/vote-network.ts';
+import { electorate, nodeOf } from './lone-member.ts';
 
 /** Member 0 of four, which hears no other. The test moves its log from epoch to epoch, all with the same members. */
 export class LoneEpochs {

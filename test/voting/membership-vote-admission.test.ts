@@ -3,10 +3,10 @@ import { type GuardedAction, payloadDigest } from '../../src/byzantine/certifica
 import { encodeSignedProposal } from '../../src/byzantine/encoding/encoding.ts';
 import type { Proposal, SignedProposal } from '../../src/byzantine/proposal.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
-import { Electorate } from '../support/votes/electorate.ts';
-import { asked, changeTo } from '../support/votes/changes.ts';
-import { type Liar, VoteNetwork } from '../support/votes/vote-network.ts';
 import { MembershipVoteAdmission } from '../../src/voting/membership-vote-admission.ts';
+import { asked, changeTo } from '../support/votes/changes.ts';
+import { Electorate } from '../support/votes/electorate.ts';
+import { type Liar, VoteNetwork } from '../support/votes/vote-network.ts';
 import { proposalWith } from './lone-member.ts';
 
 const dayMs = 86_400_000;

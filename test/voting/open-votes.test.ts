@@ -4,9 +4,9 @@ import type { VoteContext } from '../../src/voting/context.ts';
 import { Journal } from '../../src/voting/journal.ts';
 import { OpenVotes } from '../../src/voting/open-votes.ts';
 import { TurnChanges, AdaptiveTimeouts } from '../../src/voting/turn.ts';
+import { forgetInstance } from '../../src/voting/vote-records.ts';
 import { Electorate, someDigest } from '../support/votes/electorate.ts';
 import { VoteNetwork } from '../support/votes/vote-network.ts';
-import { forgetInstance } from '../../src/voting/vote-records.ts';
 import { digestOfBytes, electorate as four, itemsFor, LoneMember, proposalWith, records } from './lone-member.ts';
 
 describe('node: open votes', () => {

@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import type { NodeId } from '../../src/core/ids.ts';
-import { Electorate } from '../support/votes/electorate.ts';
-import { adding, asked, changeTo, newcomers } from '../support/votes/changes.ts';
-import { ordinaryRequest, VoteNetwork } from '../support/votes/vote-network.ts';
 import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import type { Proposal, ProposalId, SignedProposal } from '../../src/byzantine/proposal.ts';
+import type { NodeId } from '../../src/core/ids.ts';
+import { adding, asked, changeTo, newcomers } from '../support/votes/changes.ts';
+import { Electorate } from '../support/votes/electorate.ts';
+import { ordinaryRequest, VoteNetwork } from '../support/votes/vote-network.ts';
 import { digestOfBytes, electorate, itemsFor, LoneMember, nodeOf, records } from './lone-member.ts';
 
 describe('votes: a policy that names the expected voters', () => {

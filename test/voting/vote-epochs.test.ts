@@ -1,18 +1,18 @@
 import { expect } from 'chai';
+import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import { digestOf } from '../../src/byzantine/digest.ts';
 import { encodeSignedProposal } from '../../src/byzantine/encoding/encoding.ts';
 import type { EpochConfiguration } from '../../src/byzantine/epoch.ts';
-import type { GuardedAction } from '../../src/byzantine/certificates/guard.ts';
 import type { LogIndex } from '../../src/core/ids.ts';
 import { silentLogger } from '../../src/core/logger.ts';
 import { createAgreementKey, nodeHashes, verifySignature } from '../../src/crypto/node.ts';
 import { Budgets } from '../../src/intake/budgets.ts';
-import { VoteEpochs } from '../../src/voting/vote-epochs.ts';
 import type { VoteChange, VoteRecord } from '../../src/storage/store.ts';
-import { Electorate } from '../support/votes/electorate.ts';
-import { adding, asked, changeTo, newcomers } from '../support/votes/changes.ts';
-import { VoteNetwork } from '../support/votes/vote-network.ts';
+import { VoteEpochs } from '../../src/voting/vote-epochs.ts';
 import { bootChange, proposalChange } from '../../src/voting/vote-records.ts';
+import { adding, asked, changeTo, newcomers } from '../support/votes/changes.ts';
+import { Electorate } from '../support/votes/electorate.ts';
+import { VoteNetwork } from '../support/votes/vote-network.ts';
 import { LoneEpochs } from './lone-epochs.ts';
 import { electorate as four } from './lone-member.ts';
 

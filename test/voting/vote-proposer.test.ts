@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import { ordinaryRequest, VoteNetwork } from '../support/votes/vote-network.ts';
 import { digest } from '../../src/byzantine/digest.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
-import { VotesByKey } from '../../src/voting/vote-proposer.ts';
 import { TurnChanges } from '../../src/voting/turn.ts';
+import { VotesByKey } from '../../src/voting/vote-proposer.ts';
 import { adding, asked } from '../support/votes/changes.ts';
+import { ordinaryRequest, VoteNetwork } from '../support/votes/vote-network.ts';
 import { LoneMember, nodeOf } from './lone-member.ts';
 
 const dayMs = 86_400_000;

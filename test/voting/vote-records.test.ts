@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { digest } from '../../src/byzantine/digest.ts';
 import { emptyVoteState } from '../../src/byzantine/ready.ts';
 import { nodeHashes } from '../../src/crypto/node.ts';
 import type { VoteChange, VoteRecord } from '../../src/storage/store.ts';
@@ -23,7 +24,6 @@ import {
   savedOf,
 } from '../../src/voting/vote-records.ts';
 import { Electorate, someDigest } from '../support/votes/electorate.ts';
-import { digest } from '../../src/byzantine/digest.ts';
 import { Disk } from '../support/votes/vote-network.ts';
 
 describe('node: the records of a vote', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import { digest } from '../../src/byzantine/digest.ts';
 import { decodeVoteFrame } from '../../src/byzantine/channel/frame.ts';
 import { unpackRecords } from '../../src/byzantine/channel/records.ts';
+import { digest } from '../../src/byzantine/digest.ts';
 import { someDigest } from '../support/votes/electorate.ts';
 import { ordinaryRequest, VoteNetwork } from '../support/votes/vote-network.ts';
 import { itemsFor, LoneMember, nodeOf, proposalWith, records } from './lone-member.ts';

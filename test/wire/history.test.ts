@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { printOfRecord } from '../../sim/invariants/history.ts';
 import { taskId } from '../../src/core/ids.ts';
 import type { HistoryRecord } from '../../src/tasks/history-records.ts';
-import { decodeHistoryFrame, encodeHistoryFrame, type HistoryFrame } from '../../src/wire/history.ts';
 import { decodeBlock, encodeBlock, packHistory, unpackHistory } from '../../src/wire/history-block.ts';
+import { decodeHistoryFrame, encodeHistoryFrame, type HistoryFrame } from '../../src/wire/history.ts';
 import { a1, Log, registration, submission, t1, taskIn } from '../support/state/log.ts';
 
 const blockOf = (records: readonly HistoryRecord[]): Uint8Array => encodeBlock({ from: 0, to: 1000, firstTs: 1, lastTs: 2, records });

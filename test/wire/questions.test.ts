@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { nodeId, taskId } from '../../src/core/ids.ts';
-import { linkVersions } from '../../src/core/link-versions.ts';
+import { linkVersions } from '../../src/core/links.ts';
 import { inFrames } from '../../src/replica/outbox.ts';
 import { bytesOf } from '../../src/replica/requests/leader-questions.ts';
 import { decodeFrame, encodeFrame } from '../../src/wire/frames.ts';

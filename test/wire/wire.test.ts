@@ -2,10 +2,11 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { rowsLike } from '../../sim/drill/rows.ts';
 import { agentId, nodeId, taskId } from '../../src/core/ids.ts';
+import { linkVersions } from '../../src/core/links.ts';
 import { maxKeyLength, maxValueLength } from '../../src/state/bounds.ts';
 import type { Command, SessionCommand } from '../../src/state/commands.ts';
-import type { CommandResult } from '../../src/state/results.ts';
 import { Flaw } from '../../src/state/field.ts';
+import type { CommandResult } from '../../src/state/results.ts';
 import { ClusterState } from '../../src/state/state.ts';
 import { emptyLogbook } from '../../src/tasks/logbook.ts';
 import {
@@ -18,14 +19,13 @@ import {
   readResult,
   resultFields,
 } from '../../src/wire/commands.ts';
-import { linkVersions } from '../../src/core/link-versions.ts';
 import { decodeFrame, encodeFrame, type Frame, maxHeads } from '../../src/wire/frames.ts';
 import { maxSnapshotChunks, snapshotChunkBytes } from '../../src/wire/limits.ts';
 import { pack } from '../../src/wire/pack.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/wire/snapshot.ts';
 import { submission } from '../support/state/log.ts';
-import { frames, head, messages } from '../support/wire/sample-frames.ts';
 import { openingOf, proposalNumber } from '../support/state/logged-votes.ts';
+import { frames, head, messages } from '../support/wire/sample-frames.ts';
 
 const task = taskId('t1');
 const agent = agentId('a1');

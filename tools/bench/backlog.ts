@@ -1,7 +1,7 @@
+import { withOwnCluster } from '../../daemon/bench/measuring.ts';
 import type { Context } from '../../daemon/cli/context.ts';
 import { pause } from '../../daemon/cli/http.ts';
 import { median } from '../../daemon/cli/median.ts';
-import { withOwnCluster } from '../../daemon/bench/measuring.ts';
 import { createClient } from '../../src/client/client.ts';
 import { defined } from '../../src/core/assert.ts';
 import { metricsAt } from './metrics.ts';

@@ -1,19 +1,40 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { SourceMap } from 'node:module';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { benchFolder } from '../../daemon/bench/bench-folder.ts';
+import { OrderProcess } from '../../daemon/bench/order-process.ts';
 import { someOf, wholeNumber } from '../../daemon/cli/arguments.ts';
 import type { Context } from '../../daemon/cli/context.ts';
 import { CliError, exitCodes, interrupted } from '../../daemon/cli/errors.ts';
 import { pause } from '../../daemon/cli/http.ts';
 import { colorsFor, tableText } from '../../daemon/cli/output.ts';
-import { benchFolder } from '../../daemon/bench/bench-folder.ts';
-import { OrderProcess } from '../../daemon/bench/order-process.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 import { initCluster } from '../../daemon/node/genesis.ts';
 import { createClient } from '../../src/client/client.ts';
 import type { CountsOrder, Role } from './counts-process.ts';
 import type { Tally } from './meters.ts';
 import { metricsAt } from './metrics.ts';
-import { sourcePlaces } from './source-places.ts';
+
+/** Returns the function that finds `file:line` in the sources for an offset in a script, also in a bundle. */
+function sourcePlaces(): (url: string, offset: number) => string {
+  const scripts = new Map<string, (offset: number) => string>();
+  return (url, offset) => {
+    const placeOf = scripts.getOrInsertComputed(url, () => placesIn(url));
+    return placeOf(offset).replace(/^.*node_modules\/|^(\.\.\/)+/, '');
+  };
+}
+
+function placesIn(url: string): (offset: number) => string {
+  if (!url.startsWith('file:') || !existsSync(new URL(`${url}.map`))) return () => url;
+  const lineStarts = Array.from(readFileSync(new URL(url), 'utf8').matchAll(/^/gm), ({ index }) => index);
+  const map = new SourceMap(JSON.parse(readFileSync(new URL(`${url}.map`), 'utf8')));
+  return (offset) => {
+    const line = lineStarts.findLastIndex((start) => start <= offset);
+    const entry = map.findEntry(line, offset - (lineStarts[line] ?? 0));
+    return 'originalSource' in entry ? `${entry.originalSource}:${entry.originalLine + 1}` : url;
+  };
+}
 
 interface Load {
   readonly unit: 'task' | 'write' | 'second';

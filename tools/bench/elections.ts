@@ -7,8 +7,8 @@ import { nodeHashes, signingKey, verifySignature } from '../../src/crypto/node.t
 import { configurationOf } from '../../src/raft/configuration.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
 import { nodeKeys } from '../../src/replica/audit/log-head.ts';
-import { ElectionProofs } from '../../src/replica/liars/election-proofs.ts';
 import { CertificateGuard } from '../../src/replica/guarded/certificate-guard.ts';
+import { ElectionProofs } from '../../src/replica/liars/election-proofs.ts';
 
 export interface ElectionFigures {
   readonly bench: 'elections';

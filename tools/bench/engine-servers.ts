@@ -2,9 +2,9 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { chownSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { usageError } from '../../daemon/cli/errors.ts';
 import { benchFolder } from '../../daemon/bench/bench-folder.ts';
 import { exitOf } from '../../daemon/bench/loops.ts';
+import { usageError } from '../../daemon/cli/errors.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 import { type EngineAddress, onceServed } from './engine-jobs.ts';
 

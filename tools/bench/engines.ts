@@ -1,12 +1,12 @@
 import { networkInterfaces } from 'node:os';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { withOwnCluster } from '../../daemon/bench/measuring.ts';
+import { OrderProcess } from '../../daemon/bench/order-process.ts';
 import { someOf, wholeNumber } from '../../daemon/cli/arguments.ts';
 import type { Context } from '../../daemon/cli/context.ts';
 import { usageError } from '../../daemon/cli/errors.ts';
 import { median } from '../../daemon/cli/median.ts';
-import { withOwnCluster } from '../../daemon/bench/measuring.ts';
-import { OrderProcess } from '../../daemon/bench/order-process.ts';
 import type { EngineAddress } from './engine-jobs.ts';
 import { checkPeer, withPostgres, withRestate } from './engine-servers.ts';
 import type { EngineLoad, EngineOrder, EngineRate } from './engines-process.ts';

@@ -1,10 +1,10 @@
 import { readNode } from '../../daemon/node/new-cluster.ts';
-import { dayMs } from '../../src/core/dates.ts';
-import { Drafts } from '../../src/history/drafts.ts';
-import { usualHistoryLimits } from '../../src/history/limits.ts';
 import { registrationOf } from '../../sim/balance/bare-leader.ts';
 import { defined } from '../../src/core/assert.ts';
 import { agentId, taskId } from '../../src/core/ids.ts';
+import { dayMs } from '../../src/core/time.ts';
+import { Drafts } from '../../src/history/drafts.ts';
+import { usualHistoryLimits } from '../../src/history/limits.ts';
 import { onStoredHistory, writeDrafts } from '../../src/node/disk/founding-history.ts';
 import { foundStore } from '../../src/node/disk/new-cluster.ts';
 import type { Command } from '../../src/state/commands.ts';

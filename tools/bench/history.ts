@@ -2,18 +2,18 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { wholeNumber, wholeNumbers } from '../../daemon/cli/arguments.ts';
-import type { Context } from '../../daemon/cli/context.ts';
-import { pause } from '../../daemon/cli/http.ts';
-import { median } from '../../daemon/cli/median.ts';
 import { benchFolder } from '../../daemon/bench/bench-folder.ts';
 import { measureJobs, systemAt } from '../../daemon/bench/jobs.ts';
 import { exitOf } from '../../daemon/bench/loops.ts';
 import { Latencies, type OwnCluster, withOwnCluster } from '../../daemon/bench/measuring.ts';
+import { wholeNumber, wholeNumbers } from '../../daemon/cli/arguments.ts';
+import type { Context } from '../../daemon/cli/context.ts';
+import { pause } from '../../daemon/cli/http.ts';
+import { median } from '../../daemon/cli/median.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 import { initCluster } from '../../daemon/node/genesis.ts';
 import { endsAnswer, historySettingsAnswer } from '../../src/contract/history.ts';
-import { dayMs } from '../../src/core/dates.ts';
+import { dayMs } from '../../src/core/time.ts';
 import { benchedId, fillHistory, type HistoryShape } from './history-fill.ts';
 
 interface HistoryFlags extends HistoryShape {

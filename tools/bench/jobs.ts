@@ -1,7 +1,7 @@
-import type { Context } from '../../daemon/cli/context.ts';
 import { type JobLoad, type JobRate, type JobSystem, measureJobs, systemAt, withRedis } from '../../daemon/bench/jobs.ts';
-import { median } from '../../daemon/cli/median.ts';
 import { type LatencyFigures, withOwnCluster } from '../../daemon/bench/measuring.ts';
+import type { Context } from '../../daemon/cli/context.ts';
+import { median } from '../../daemon/cli/median.ts';
 import { openBareQueue } from './bare-queue.ts';
 import { withBareNodes } from './floor.ts';
 

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Command } from 'commander';
+import { withOwnCluster } from '../../daemon/bench/measuring.ts';
 import { wholeNumber } from '../../daemon/cli/arguments.ts';
 import type { Context } from '../../daemon/cli/context.ts';
-import { withOwnCluster } from '../../daemon/bench/measuring.ts';
 import { ScriptedModel } from '../../test/support/executor/scripted-model.ts';
 
 interface ModelBenchFlags {

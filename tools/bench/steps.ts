@@ -1,7 +1,7 @@
+import { lanes, withOwnCluster } from '../../daemon/bench/measuring.ts';
 import type { Context } from '../../daemon/cli/context.ts';
 import { pause } from '../../daemon/cli/http.ts';
 import { median } from '../../daemon/cli/median.ts';
-import { lanes, withOwnCluster } from '../../daemon/bench/measuring.ts';
 import { createClient, createWorker, type QuorateClient, type TaskHandler } from '../../src/client/index.ts';
 import { isTemporary } from '../../src/core/retry.ts';
 import { useOf } from './footprint.ts';

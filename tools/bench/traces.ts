@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { Context } from '../../daemon/cli/context.ts';
 import { measureJobs, systemAt, warmUp } from '../../daemon/bench/jobs.ts';
-import { median } from '../../daemon/cli/median.ts';
 import { withOwnCluster } from '../../daemon/bench/measuring.ts';
+import type { Context } from '../../daemon/cli/context.ts';
+import { median } from '../../daemon/cli/median.ts';
 import { freeRange } from '../../daemon/node/addresses.ts';
 
 export interface TracesFlags {

@@ -1,7 +1,7 @@
-import { pause } from '../../daemon/cli/http.ts';
 import { Loops } from '../../daemon/bench/loops.ts';
 import { misbehave } from '../../daemon/bench/misbehaviour.ts';
 import { SessionLoad } from '../../daemon/bench/session-load.ts';
+import { pause } from '../../daemon/cli/http.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { createClient, createWorker, type QuorateClient, type Worker } from '../../src/index.ts';
 import { json, posting } from '../../test/support/polling.ts';

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CliError } from '../../daemon/cli/errors.ts';
 import { withChaosCluster } from '../../daemon/bench/chaos-cluster.ts';
 import { scenarios, upAndBack } from '../../daemon/bench/ha-scenarios.ts';
 import { stageOf } from '../../daemon/bench/ha.ts';
 import { Latencies } from '../../daemon/bench/measuring.ts';
+import { CliError } from '../../daemon/cli/errors.ts';
 import { messageOf } from '../../src/core/errors.ts';
 import { SeededRandom } from '../../src/core/random.ts';
 import { checkAnswers, expectDescribed } from '../../test/support/api/described.ts';

@@ -8,10 +8,31 @@ import { inputBounds } from '../../src/state/bounds.ts';
 import { ListError } from '../../src/table/list-error.ts';
 import type { Batch } from './answers.ts';
 import { batchPath, isAmount, setBudget } from './changes.ts';
-import { keptValue, keepValue } from './kept.ts';
 import { change, get, Refusal, refusalOf, unlessMissing } from './request.ts';
 
 // The batch that a person is about to start. It outlasts its form, so that a look at another page loses nothing.
+
+// Values that outlast a reload, files too. If the browser refuses to keep them, the page works as without.
+
+const storeName = 'values';
+
+const resultOf = <T>(request: IDBRequest<T>): Promise<T> =>
+  new Promise((resolve, reject) => {
+    request.addEventListener('success', () => resolve(request.result));
+    request.addEventListener('error', () => reject(new Error('the browser keeps no values', { cause: request.error })));
+  });
+
+async function inStore<T>(mode: IDBTransactionMode, use: (store: IDBObjectStore) => IDBRequest<T>): Promise<T> {
+  const opening = indexedDB.open('quorate');
+  opening.addEventListener('upgradeneeded', () => opening.result.createObjectStore(storeName));
+  const database = await resultOf(opening);
+  return await resultOf(use(database.transaction(storeName, mode).objectStore(storeName))).finally(() => database.close());
+}
+
+const keptValue = <T>(name: string): Promise<T | undefined> => inStore<T>('readonly', (store) => store.get(name)).catch(() => undefined);
+
+const keepValue = (name: string, value: object | undefined): Promise<unknown> =>
+  inStore('readwrite', (store) => store.put(value, name)).catch(() => undefined);
 
 /** The texts of the form. */
 const blank = { id: '', type: 'ask', prompt: '', fields: '', race: '', agree: '', budget: '' };

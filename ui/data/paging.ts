@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals';
 import { useEffect, useMemo } from 'preact/hooks';
-import { searchFor } from '../../src/core/search.ts';
+import { searchFor } from '../../src/core/text.ts';
 import type { Gaps, Page } from './answers.ts';
 import { place } from './place.ts';
 import { type Occasions, type Read, useRead } from './reading.ts';

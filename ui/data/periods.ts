@@ -1,4 +1,4 @@
-import { dayMs } from '../../src/core/dates.ts';
+import { dayMs } from '../../src/core/time.ts';
 import { place } from './place.ts';
 import { nodeMs } from './stream.ts';
 

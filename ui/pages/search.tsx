@@ -1,5 +1,5 @@
 import type { OpenChange } from '../../src/contract/coding/reviews.ts';
-import { searchFor } from '../../src/core/search.ts';
+import { searchFor } from '../../src/core/text.ts';
 import { isTag } from '../../src/state/input-rules.ts';
 import type { Agent, Batch, Key, Page, Queue, Schedule, Status, Vote } from '../data/answers.ts';
 import { findPage } from '../data/paging.ts';

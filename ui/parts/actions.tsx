@@ -1,8 +1,8 @@
 import { signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { pageText } from '../../src/core/unseen.ts';
 import { cellOf } from '../../src/core/cell.ts';
+import { pageText } from '../../src/core/text.ts';
 import type { Status, Task, Vote } from '../data/answers.ts';
 import { canCancel, canDismiss, canRetry, dismiss, rerun, retry } from '../data/changes.ts';
 import { download } from '../data/download.ts';

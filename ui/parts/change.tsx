@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { changeFiles } from '../../src/contract/coding/change.ts';
-import type { ChangeAnswer, ChangeSummary } from '../../src/contract/coding/reviews.ts';
 import { checkOutcomeOf } from '../../src/contract/coding/check-outcome.ts';
+import type { ChangeAnswer, ChangeSummary } from '../../src/contract/coding/reviews.ts';
 import type { Task, TaskHistory } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';
 import { type Read, useRead } from '../data/reading.ts';

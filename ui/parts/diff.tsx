@@ -1,5 +1,5 @@
 import { useMemo, useState } from 'preact/hooks';
-import { escapeUnseen } from '../../src/core/unseen.ts';
+import { escapeUnseen } from '../../src/core/text.ts';
 import { type DiffLine, type FileDiff, filesIn } from '../data/patch.ts';
 import { counted, number } from '../words.ts';
 

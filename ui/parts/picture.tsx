@@ -4,7 +4,7 @@ import { matrixStyle } from '../../sim/picture/matrix.ts';
 import { splitStyle } from '../../sim/picture/split.ts';
 import { styleSheet } from '../../sim/picture/style.ts';
 import { workStyle } from '../../sim/picture/timeline.ts';
-import { pageText } from '../../src/core/unseen.ts';
+import { pageText } from '../../src/core/text.ts';
 import { linkTo } from '../data/place.ts';
 
 /** The policy forbids style elements, so the styles of the pictures come as objects. The page's own rules go first. */

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import type { ChangeAnswer, ChangeSummary, ReviewRequest } from '../../src/contract/coding/reviews.ts';
 import { approvalEffectOf } from '../../src/contract/coding/approval-effect.ts';
+import type { ChangeAnswer, ChangeSummary, ReviewRequest } from '../../src/contract/coding/reviews.ts';
 import { changeVotePayload, changeVoteSubject, votedChangeOf } from '../../src/core/change-vote.ts';
 import type { Vote } from '../data/answers.ts';
 import { linkTo } from '../data/place.ts';

@@ -1,8 +1,8 @@
 import type * as z from 'zod';
-import { lenient } from '../../../src/contract/lenient.ts';
-import { changeAnswer } from '../../../src/contract/coding/reviews.ts';
 import { type CheckedChange, checkOutcomeOf } from '../../../src/contract/coding/check-outcome.ts';
-import { counted } from '../../../src/core/words.ts';
+import { changeAnswer } from '../../../src/contract/coding/reviews.ts';
+import { lenient } from '../../../src/contract/lenient.ts';
+import { counted } from '../../../src/core/text.ts';
 
 export const shownChangeSchema = lenient(changeAnswer);
 export type ShownChange = z.infer<typeof shownChangeSchema>;

@@ -4,9 +4,9 @@ import { pickFields } from '../../../src/contract/lenient.ts';
 import { BoundedMap } from '../../../src/core/bounded-map.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 import { messageOf } from '../../../src/core/errors.ts';
-import { ApiError, type CliHttp } from '../../cli/http.ts';
 import { leakText, type SecretValues } from '../../../src/process/secret-values.ts';
 import { Subprocess } from '../../../src/process/subprocess.ts';
+import { ApiError, type CliHttp } from '../../cli/http.ts';
 
 export interface JudgeOptions {
   /** Shell command for each vote. */

@@ -1,7 +1,7 @@
 import { pauseAfterLooks } from '../../../src/client/timers.ts';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { shareText } from '../../../src/table/trial.ts';
 import { spanText } from '../../../src/tasks/gates/gate.ts';
 import { type BatchAnswer, readBatch } from '../../cli/answers/batches.ts';

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import type { PayloadList } from '../../../src/client/calls/row-feed.ts';
 import { rowContent } from '../../../src/contract/row-content.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { readBatch } from '../../cli/answers/batches.ts';
 import { usageError } from '../../cli/errors.ts';
 import { HistoryPages } from '../../cli/history-pages.ts';

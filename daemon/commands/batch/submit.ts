@@ -1,15 +1,16 @@
 import { feedRows, type ListPart, type PayloadList, roomWaitMs } from '../../../src/client/calls/row-feed.ts';
 import { submittedRowsAnswer } from '../../../src/contract/answers/batches.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
+import { renderTemplate } from '../../../src/contract/template.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
+import type { Remark } from '../../../src/table/list-error.ts';
 import { batchPath, readBatch } from '../../cli/answers/batches.ts';
 import { CliError, exitCodes, withStep } from '../../cli/errors.ts';
 import { pairsText } from '../../cli/facts.ts';
 import { ApiError, pause } from '../../cli/http.ts';
 import type { Session } from '../../cli/session.ts';
 import { noteSource, sourceHeaders, sourceOfCommand } from '../../cli/source.ts';
-import { notingEmptyPrompts } from './empty-prompts.ts';
 import { withListFile } from './input/list-file.ts';
 import { type InputFlags, payloadsIn } from './input/payloads.ts';
 import { awaitBatch, bar, endOfWait, ProgressLine, submittedText } from './progress.ts';
@@ -151,4 +152,24 @@ class Feeder {
     this.#line.end();
     this.#session.printer.note(text + detail);
   }
+}
+
+/** Passes the list on, and notes the rows that put nothing into the prompt, because a model answers them anyway. */
+function notingEmptyPrompts(list: PayloadList, prompt: string, note: Remark): PayloadList {
+  const wordsOf = (payload: unknown): string => renderTemplate(prompt, payload).replaceAll(/\s/g, '');
+  const bare = wordsOf(undefined);
+  const outcome = bare === '' ? 'Such rows have nothing to ask' : 'Such rows are asked too, so check their answers';
+  async function* payloads(): AsyncGenerator {
+    let row = 0;
+    let empty = 0;
+    let first = 0;
+    for await (const payload of list.payloads) {
+      row++;
+      if (wordsOf(payload) === bare && empty++ === 0) first = row;
+      if (row === list.total && empty > 0)
+        note(`The prompt's cells are empty in ${counted(empty, 'row')}, first in row ${first}. ${outcome}`);
+      yield payload;
+    }
+  }
+  return { ...list, payloads: { [Symbol.asyncIterator]: payloads } };
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { PayloadList } from '../../../src/client/calls/row-feed.ts';
 import { taskAnswer } from '../../../src/contract/answers/tasks.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { columnsOfTable, type TableRow } from '../../../src/table/result-columns.ts';
 import { estimatedTime, estimatedUsage, hasMeasuredTime, maxTimedRows } from '../../../src/table/trial.ts';
 import { spanText } from '../../../src/tasks/gates/gate.ts';

@@ -1,6 +1,6 @@
 import { endedFaultsAnswer } from '../../../src/contract/answers/chaos.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { regionOf } from '../../../src/placement/layout.ts';
 import { statusSchema } from '../../cli/answers/status.ts';
 import { CliError, exitCodes } from '../../cli/errors.ts';

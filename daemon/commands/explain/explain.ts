@@ -1,8 +1,11 @@
 import type { Command } from 'commander';
 import { pageWith } from '../../../src/contract/lenient.ts';
 import { cellOf } from '../../../src/core/cell.ts';
+import { counted } from '../../../src/core/text.ts';
+import { lockBounds } from '../../../src/state/bounds.ts';
 import { type AgentAnswer, agentSchema, groupSchema } from '../../cli/answers/agents.ts';
-import { lockPath, lockSchema } from '../../cli/answers/locks.ts';
+import { type LockAnswer, lockPath, lockSchema } from '../../cli/answers/locks.ts';
+import { historySchema, mendedText, partitionSchema } from '../../cli/answers/partition.ts';
 import { membersSchema, statusSchema } from '../../cli/answers/status.ts';
 import { type TaskAnswer, taskSchema } from '../../cli/answers/tasks.ts';
 import type { Context } from '../../cli/context.ts';
@@ -10,12 +13,12 @@ import { CliError, exitCodes } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { ApiError } from '../../cli/http.ts';
 import { checkInside } from '../../cli/member-names.ts';
+import { visible } from '../../cli/output.ts';
 import { readRegistry } from '../../cli/registry-reads.ts';
 import { openSession, type Session, wayTo } from '../../cli/session.ts';
 import { onTask } from '../../cli/short-ids.ts';
 import { lostStores, viewsOf } from '../../doctor/member-view.ts';
 import { memberNamed } from '../member.ts';
-import { historySchema, mendedText, partitionSchema } from '../../cli/answers/partition.ts';
 import {
   explainAgent,
   explainLeader,
@@ -24,8 +27,8 @@ import {
   explainTask,
   type Explanation,
   explanationText,
+  ms,
 } from './explanations.ts';
-import { explainLock } from './lock-explanation.ts';
 
 const agentStatuses = ['available', 'busy', 'suspect', 'draining', 'down'];
 const heldStates = ['assigned', 'running', 'cancelling'];
@@ -187,3 +190,36 @@ async function showPartition(session: Session, id: string | undefined): Promise<
   if (split === undefined) throw new CliError(exitCodes.notFound, `this node knows no split ${id}`, 'see `quorate partition history`');
   return show(session, explainSplit(split, mendedText), { split });
 }
+
+type Client = LockAnswer['waiters'][number];
+
+/** Explains who holds a lock, who waits for it, and when it passes on. */
+function explainLock({ name, slots = 1, holders, waiters }: LockAnswer, nowMs: number): Explanation {
+  if (holders.length === 0) return { verdict: `lock ${name} is free`, reasons: [] };
+  const ageOf = ({ since }: Client): string => ms(Math.max(0, nowMs - Date.parse(since)));
+  const use = slots === 1 ? 'is held' : `has ${holders.length} of its ${slots} slots held`;
+  return {
+    verdict: `lock ${name} ${use}, with ${counted(waiters.length, 'waiter')}`,
+    reasons: [
+      ...holders.flatMap((holder) => [
+        holder.ended === undefined
+          ? `${nameOf(holder)} has held it for ${ageOf(holder)}, under fence ${holder.fence}${valueOf(holder)}`
+          : `${nameOf(holder)} got it ${ageOf(holder)} ago, under fence ${holder.fence}, and ${holder.ended === 'broken' ? 'an administrator has broken it' : 'has ended'}`,
+        `  its slot passes on ${passingOf(holder)}`,
+      ]),
+      ...waiters.map((waiter, at) => `${nameOf(waiter)} has waited for ${ageOf(waiter)}, at place ${at + 1}${valueOf(waiter)}`),
+    ],
+  };
+}
+
+function passingOf({ ended, keptUntil, ttlMs }: LockAnswer['holders'][number]): string {
+  if (ended === 'broken') return `when it has stopped, or ${ms(lockBounds.graceMs)} after the break`;
+  if (ended === 'kept') return `at ${keptUntil}, because of --hold`;
+  const least = keptUntil === undefined ? '' : `, but not before ${keptUntil}`;
+  return `when it releases the lock, or ${ms(ttlMs)} after its last renewal${least}`;
+}
+
+const nameOf = ({ owner = 'a client without a name', token }: Client): string =>
+  `${visible(owner)}${token === undefined ? '' : ` (token ${token})`}`;
+
+const valueOf = ({ value }: Client): string => (value === undefined || value === '' ? '' : `, with the value ${visible(value)}`);

@@ -1,11 +1,12 @@
-import { shownAttempt } from '../../../src/core/steps.ts';
 import { agreedText } from '../../../src/contract/agreement.ts';
 import { leadersText } from '../../../src/contract/split-words.ts';
 import { clockText, conflictText, outcomeText } from '../../../src/contract/vector-clocks.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { outlastsTtl, patientLeaseMs } from '../../../src/core/patient-lease.ts';
-import { counted } from '../../../src/core/words.ts';
+import { shownAttempt } from '../../../src/core/steps.ts';
+import { counted } from '../../../src/core/text.ts';
 import type { AgentAnswer, GroupAnswer } from '../../cli/answers/agents.ts';
+import { type PartitionAnswer, pauseText, type SplitAnswer } from '../../cli/answers/partition.ts';
 import type { Status } from '../../cli/answers/status.ts';
 import type { TaskAnswer } from '../../cli/answers/tasks.ts';
 import { gateLines } from '../../cli/facts.ts';
@@ -13,7 +14,6 @@ import { fieldText, visible } from '../../cli/output.ts';
 import { quoted } from '../../cli/suggestions.ts';
 import { largePacketsHint, mayDropLargePackets } from '../../doctor/large-packets.ts';
 import type { LostStores } from '../../doctor/member-view.ts';
-import { type PartitionAnswer, pauseText, type SplitAnswer } from '../../cli/answers/partition.ts';
 
 /** An explanation: one sentence, and the reasons for it. */
 export interface Explanation {

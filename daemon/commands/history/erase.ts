@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { type HistoryFilter, historyQueryOf } from '../../../src/client/calls/history.ts';
 import { endAnswer } from '../../../src/contract/history.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { maxErasedAtOnce } from '../../../src/tasks/history-table.ts';
 import { defaultLimits } from '../../../src/tasks/limits.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';

@@ -1,8 +1,8 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { endStates } from '../../../src/contract/history.ts';
-import { dayMs } from '../../../src/core/dates.ts';
-import { durationMs, keyword, someOf, somePairs } from '../../cli/arguments.ts';
 import { isBareNumber } from '../../../src/core/quantities.ts';
+import { dayMs } from '../../../src/core/time.ts';
+import { durationMs, keyword, someOf, somePairs } from '../../cli/arguments.ts';
 import { startTime } from '../../cli/start-time.ts';
 
 /**

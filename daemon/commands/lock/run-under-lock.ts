@@ -1,11 +1,11 @@
 import { failedWith } from '../../../src/client/answers.ts';
-import { createClient } from '../../../src/client/client.ts';
 import type { HeldLock, LockWrapper, LockOptions } from '../../../src/client/calls/hold-lock.ts';
+import { createClient } from '../../../src/client/client.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 import { inheritedDescriptors, isUnderNohup } from '../../../src/process/inheritance.ts';
 import { LockedCommand, passedSignals } from '../../../src/process/locked-command.ts';
-import { watchdog } from '../../../src/process/watchdog.ts';
 import { SetupError } from '../../../src/process/setup-error.ts';
+import { watchdog } from '../../../src/process/watchdog.ts';
 import { lockBounds } from '../../../src/state/bounds.ts';
 import { CliError, exitCodes, forPeople, interrupted } from '../../cli/errors.ts';
 import type { Session } from '../../cli/session.ts';

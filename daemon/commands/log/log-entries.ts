@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import { logAnswer } from '../../../src/contract/answers/log.ts';
 import { lenient } from '../../../src/contract/lenient.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { type Status, statusSchema } from '../../cli/answers/status.ts';
 import type { CliHttp } from '../../cli/http.ts';
 import { fieldText, visible } from '../../cli/output.ts';

@@ -3,7 +3,7 @@ import { isIPv4 } from 'node:net';
 import { type Command, Option } from 'commander';
 import { keyFingerprintOf } from '../../../src/api/port/authority.ts';
 import { invitationAnswer } from '../../../src/contract/answers/machines.ts';
-import { isLoopback } from '../../../src/core/loopback.ts';
+import { isLoopback } from '../../../src/core/hosts.ts';
 import { type Scope, scopes } from '../../../src/state/tokens.ts';
 import { membersSchema } from '../../cli/answers/status.ts';
 import { durationFrom, durationText, someOf } from '../../cli/arguments.ts';

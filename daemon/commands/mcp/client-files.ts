@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parse, stringify } from 'smol-toml';
+import * as z from 'zod';
 import { jsonIn } from '../../../src/core/parse-json.ts';
 import { jsonSlipIn } from '../../cli/slips.ts';
-import * as z from 'zod';
 
 export type Entry = Readonly<Record<string, unknown>>;
 

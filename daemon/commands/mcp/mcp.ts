@@ -1,19 +1,20 @@
 import { setMaxListeners } from 'node:events';
 import { Argument, type Command } from 'commander';
-import type { VoterDirectory } from '../../../src/client/link/voter-directory.ts';
-import { anySignal } from '../../../src/core/any-signal.ts';
 import { ClusterHttp } from '../../../src/client/link/http.ts';
 import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
+import type { VoterDirectory } from '../../../src/client/link/voter-directory.ts';
+import { anySignal } from '../../../src/core/abort-signals.ts';
+import type { Environment } from '../../../src/core/environment.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
 import { isName, namePattern } from '../../../src/core/ids.ts';
 import { systemTimers } from '../../../src/core/system-time.ts';
 import type { McpCluster } from '../../../src/mcp/cluster.ts';
+import { factsOf } from '../../../src/process/process-list.ts';
 import type { Context } from '../../cli/context.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
 import { openSession } from '../../cli/session.ts';
 import { type ClientSettings, usualTimeoutMs } from '../../cli/settings.ts';
-import { answersSinglePrompt } from './single-prompt.ts';
 
 interface McpFlags {
   readonly name?: string;
@@ -142,4 +143,13 @@ async function agentWithNews(command: Command, context: Context): Promise<string
   const hasNews = await awaitNews(cluster, name, signal, (line) => context.err(`${line}\n`)).finally(cancel);
   if (!hasNews && !signal.aborted) context.err(`Agent ${name} has no session, so there is nothing to wait for.\n`);
   return hasNews ? name : undefined;
+}
+
+/**
+ * True if the Claude Code that runs this hook has one prompt to answer, as `claude -p` and a preset do. It then waits
+ * for the hook before it exits. With its input as a stream the session stays open, which only its arguments tell.
+ */
+function answersSinglePrompt({ CLAUDE_CODE_ENTRYPOINT: entry, CLAUDE_PID: pid = '', QUORATE_TASK_ID: task }: Environment): boolean {
+  if (entry !== 'sdk-cli') return false;
+  return task !== undefined || !/--input-format.stream-json/.test(factsOf(Number(pid))?.commandLine ?? '');
 }

@@ -1,8 +1,8 @@
 import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { stillRuns } from '../../../src/process/process-list.ts';
 import type { McpIdentity } from '../../../src/mcp/tool.ts';
 import { nameFrom } from '../../../src/mcp/tools/agents.ts';
+import { stillRuns } from '../../../src/process/process-list.ts';
 
 /** The names of the agents of this folder, one for each client on a line. */
 const file = '.quorate/agent';

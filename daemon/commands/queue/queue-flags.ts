@@ -1,11 +1,11 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { messageOf } from '../../../src/core/errors.ts';
 import { isObject } from '../../../src/core/object-of.ts';
+import { wholeIn } from '../../../src/core/quantities.ts';
 import { allDeadTasks } from '../../../src/tasks/limits.ts';
 import { amounts, share } from '../../cli/amounts.ts';
 import { durationFrom, durationMs, keyword, list, wholeNumber } from '../../cli/arguments.ts';
 import { usageError } from '../../cli/errors.ts';
-import { wholeIn } from '../../../src/core/quantities.ts';
 import { attemptTimeout, backoff } from '../task/task-flags.ts';
 
 /** For commander: `2/s` or `100/10m`. */

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { queueAnswer, queueDeletionAnswer } from '../../../src/contract/answers/queues.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { allDeadTasks } from '../../../src/tasks/limits.ts';
 import { closedGateSchema } from '../../cli/answers/tasks.ts';
 import { durationText } from '../../cli/arguments.ts';

@@ -1,7 +1,7 @@
 import { neverMet, pairs } from '../../../sim/drill/mix/features.ts';
 import type { RunResult } from '../../../sim/run.ts';
 import { type Evaluations, sumEvaluations } from '../../../sim/violation.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 
 /** Lines of a summary: how often each invariant was evaluated, and which never were. */
 export function evaluationLines(totals: Evaluations): string[] {

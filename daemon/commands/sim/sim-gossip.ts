@@ -1,15 +1,15 @@
 import type { Command } from 'commander';
 import type { GossipResult } from '../../../sim/gossip/run-gossip.ts';
 import { sumEvaluations } from '../../../sim/violation.ts';
-import { directMembers } from '../../../src/core/direct-members.ts';
+import { directMembers } from '../../../src/core/links.ts';
+import { percentIn } from '../../../src/core/quantities.ts';
 import { wholeNumber } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { usageError } from '../../cli/errors.ts';
 import { example } from '../../cli/example.ts';
-import { percentIn } from '../../../src/core/quantities.ts';
 import { wantsJson } from '../../cli/session.ts';
-import { evaluationLines } from './check-lines.ts';
 import { failWith, type SeedFlags, worstOf } from '../../sim/seed-runs.ts';
+import { evaluationLines } from './check-lines.ts';
 import { withSeeds } from './seed-flags.ts';
 
 interface GossipFlags extends SeedFlags {

@@ -1,6 +1,6 @@
 import type { RunResult } from '../../../sim/run.ts';
 import type { Episode } from '../../../sim/story/story.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { timeText } from './story-lines.ts';
 
 /** Lines of a scenario that get a table of their own. More would not fit one screen. */

@@ -1,6 +1,6 @@
 import type { Episode, Story, ToldFault } from '../../../sim/story/story.ts';
 import { repairPhrases } from '../../../src/contract/repairs.ts';
-import { secondsText } from '../../../src/core/words.ts';
+import { secondsText } from '../../../src/core/text.ts';
 
 /** Lines for the episodes, so that the whole output fits one screen. */
 const screenLines = 21;

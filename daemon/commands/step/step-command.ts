@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process';
 import { codeOf } from '../../../src/core/errors.ts';
 import { stepLimits } from '../../../src/core/steps.ts';
+import { type StepEnd, valueOfStdout } from '../../../src/executor/steps/step-link.ts';
 import { listProcesses } from '../../../src/process/process-list.ts';
 import { timeLimits } from '../../../src/process/time-limits.ts';
 import { durationText } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';
 import { noteTo } from '../../cli/output.ts';
-import { type StepEnd, valueOfStdout } from '../../../src/executor/steps/step-link.ts';
 import { unreadStdin } from './step-stdin.ts';
 
 export interface StepCommand {

@@ -5,7 +5,7 @@ import { stepsAnswer } from '../../../src/contract/answers/steps.ts';
 import { lenient, pageWith } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { baseStep } from '../../../src/core/source.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import type { FailedState, TaskState } from '../../../src/tasks/task.ts';
 import { batchPath, batchSchema, readBatch } from '../../cli/answers/batches.ts';
 import { type TaskAnswer, taskPath, taskSchema } from '../../cli/answers/tasks.ts';

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { changeFiles } from '../../../src/contract/coding/change.ts';
 import { approvalEffectOf } from '../../../src/contract/coding/approval-effect.ts';
+import { changeFiles } from '../../../src/contract/coding/change.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { checkText, type ShownChange, shownChangeSchema, sizeText, verdictText } from '../../cli/answers/changes.ts';
 import { taskPath } from '../../cli/answers/tasks.ts';

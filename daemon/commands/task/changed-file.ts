@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { adviceOf, CliError, exitCodes } from '../../cli/errors.ts';
 import { ApiError } from '../../cli/http.ts';
 import type { Item } from '../../cli/json-items.ts';

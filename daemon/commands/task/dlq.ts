@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { purgedAnswer } from '../../../src/contract/answers/tasks.ts';
 import { pageWith, pickFields } from '../../../src/contract/lenient.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { taskSchema } from '../../cli/answers/tasks.ts';
 import { type PageFlags, withPages } from '../../cli/arguments.ts';
 import type { Context } from '../../cli/context.ts';

@@ -5,7 +5,7 @@ import { refusalAnswer, taskChangeAnswer } from '../../../src/contract/answers/t
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { failure, failureCode, isDefinite } from '../../../src/core/errors.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import type { Context } from '../../cli/context.ts';
 import { readList } from '../../cli/document.ts';
 import { adviceOf, CliError, exitCodeOf, exitCodes, usageError, withStep } from '../../cli/errors.ts';

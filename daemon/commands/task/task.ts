@@ -1,4 +1,3 @@
-import { shownAttempt, withoutBuiltIn } from '../../../src/core/steps.ts';
 import { randomUUID } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import { agreedText } from '../../../src/contract/agreement.ts';
@@ -7,6 +6,7 @@ import { rerunOf } from '../../../src/contract/rerun.ts';
 import { drawnId } from '../../../src/core/cell.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
 import { baseStep } from '../../../src/core/source.ts';
+import { shownAttempt, withoutBuiltIn } from '../../../src/core/steps.ts';
 import { type FailedState, failedStates } from '../../../src/tasks/task.ts';
 import { submittedSchema, type TaskAnswer, taskPath, taskSchema } from '../../cli/answers/tasks.ts';
 import { durationFrom, keyword, list, type PageFlags, someOf, wholeNumber, withPages } from '../../cli/arguments.ts';

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { treeAnswer } from '../../../src/contract/answers/trees.ts';
 import { pickFields } from '../../../src/contract/lenient.ts';
 import { taskArgument } from '../../../src/core/ids.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { tallyText } from '../../cli/facts.ts';
 import { visible } from '../../cli/output.ts';
 import { few } from '../explain/explanations.ts';

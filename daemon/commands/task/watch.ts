@@ -1,6 +1,6 @@
 import { followPath, type TaskUpdate, updatesIn } from '../../../src/client/calls/follow.ts';
 import { cellOfKey } from '../../../src/core/cell.ts';
-import { counted } from '../../../src/core/words.ts';
+import { counted } from '../../../src/core/text.ts';
 import { askedCell } from '../../cli/cells.ts';
 import { visible } from '../../cli/output.ts';
 import type { Session } from '../../cli/session.ts';

@@ -6,7 +6,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { canTellOwners, SocketOwners } from '../../../src/api/port/socket-owners.ts';
-import { anySignal } from '../../../src/core/any-signal.ts';
+import { anySignal } from '../../../src/core/abort-signals.ts';
 import type { Environment } from '../../../src/core/environment.ts';
 
 /** Time in which a program that can't open a browser says so. One that is the browser goes on running. */

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
-import { dashboardPageOf } from '../../../src/contract/dashboard-page.ts';
 import { noNodeLeft } from '../../../src/client/link/nodes.ts';
-import { anySignal } from '../../../src/core/any-signal.ts';
+import { dashboardPageOf } from '../../../src/contract/dashboard-page.ts';
+import { anySignal } from '../../../src/core/abort-signals.ts';
 import type { Context } from '../../cli/context.ts';
 import { example } from '../../cli/example.ts';
 import { ApiError, CliHttp } from '../../cli/http.ts';

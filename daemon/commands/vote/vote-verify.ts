@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { type Command, Option } from 'commander';
 import { devDirectory } from '../../../src/client/contexts/cluster-choice.ts';
-import { commitSchema } from '../../../src/contract/source.ts';
 import { pageWith } from '../../../src/contract/lenient.ts';
+import { commitSchema } from '../../../src/contract/source.ts';
 import { messageOf } from '../../../src/core/errors.ts';
 import { jsonIn } from '../../../src/core/parse-json.ts';
 import {

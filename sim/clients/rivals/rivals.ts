@@ -11,20 +11,20 @@ import { isTerminal } from '../../../src/tasks/task.ts';
 import { doKeysExpire } from '../../invariants/idempotency.ts';
 import type { Plan } from '../../plan/plan.ts';
 import { refusalOf } from '../../violation.ts';
-import { HttpApi } from '../http-api.ts';
 import { ClientNetwork, type ClientNetworkParts } from '../client-network.ts';
+import { HttpApi } from '../http-api.ts';
 import { onWithdrawal, type PeopleParts, urlOf } from '../people.ts';
 import { type Computer, surroundingsOf } from '../surroundings.ts';
 import { Uplink } from '../uplink.ts';
 import type { Watcher } from '../watcher.ts';
 import { BulkSubmitters } from './bulk-submitters.ts';
 import { ConflictingCalls } from './conflicting-calls.ts';
-import { TaskWatcher } from './task-watcher.ts';
+import { HttpUsers } from './http-users.ts';
 import { retryUntilAnswered, type RivalPorts } from './ports.ts';
 import { PrefixWatchers, smallPages } from './prefix-watchers.ts';
 import { ReadsAfterWrites } from './reads-after-writes.ts';
-import { HttpUsers } from './http-users.ts';
 import { SlowReader } from './slow-reader.ts';
+import { TaskWatcher } from './task-watcher.ts';
 
 /**
  * Users of the unmodified client library who compete: for room, for ids and results, and for a node's memory. They take

@@ -1,5 +1,5 @@
-import { CapacityBySender } from '../../../src/intake/stream-limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
+import { CapacityBySender } from '../../../src/intake/stream-limits.ts';
 import { hold } from '../../violation.ts';
 import type { VirtualSocket } from '../virtual-socket.ts';
 import { type Watcher, watcherOfEvents } from '../watcher.ts';

@@ -1,4 +1,4 @@
-import { dayMs } from '../../../src/core/dates.ts';
+import { dayMs } from '../../../src/core/time.ts';
 
 /** One thing that a program awaits. Its name is unique within the program. */
 export type Operation =

@@ -2,8 +2,8 @@ import type { Replica } from '../../../src/replica/replica.ts';
 import { isTerminal } from '../../../src/tasks/task.ts';
 import type { Observer } from '../../invariants/observer.ts';
 import type { Connection } from '../clients.ts';
-import { startQueueAgents } from './queue-agents.ts';
 import { ClientContext } from './client-context.ts';
+import { startQueueAgents } from './queue-agents.ts';
 import { steer, unblockAll } from './queue-operator.ts';
 import { Tenant } from './tenants.ts';
 

@@ -3,13 +3,13 @@ import { stepLimits } from '../../../src/core/steps.ts';
 import type { ClusterState } from '../../../src/state/state.ts';
 import { isTerminal, logbookOf, type Task } from '../../../src/tasks/task.ts';
 import { withWholeJoins } from '../../../src/tasks/whole-joins.ts';
-import type { SavedStep } from '../../model/step-model.ts';
-import { firstFlaw, unless, type WorkInvariant } from '../work/work-invariant.ts';
 import type { ModelledTask } from '../../model/modelled-task.ts';
-import type { End } from '../../model/task-outcome.ts';
+import type { SavedStep } from '../../model/step-model.ts';
 import type { TaskModel } from '../../model/task-model.ts';
-import { obstacleToRetry } from './verdicts.ts';
+import type { End } from '../../model/task-outcome.ts';
+import { firstFlaw, unless, type WorkInvariant } from '../work/work-invariant.ts';
 import { flawIn } from './comparison.ts';
+import { obstacleToRetry } from './verdicts.ts';
 
 // The invariants of parents, children and clean-up tasks, by docs/guide/steps.md.
 

@@ -3,11 +3,11 @@ import type { Command } from '../../../src/state/commands.ts';
 import { ownNeedsOf } from '../../../src/tasks/passing.ts';
 import { firstIndexOf, isFailure, isHeld, isTerminal, lastAttemptOf, logbookOf, type Task } from '../../../src/tasks/task.ts';
 import { costOfRow, spentBy } from '../../../src/tasks/usage.ts';
-import type { TaskEvent } from '../../model/step-model.ts';
-import { type QueueModel, isRest } from '../../model/queue-model.ts';
-import { firstFlaw, isIdleTick, unless, type WorkInvariant } from '../work/work-invariant.ts';
 import type { ModelledTask } from '../../model/modelled-task.ts';
+import { type QueueModel, isRest } from '../../model/queue-model.ts';
+import type { TaskEvent } from '../../model/step-model.ts';
 import type { TaskModel } from '../../model/task-model.ts';
+import { firstFlaw, isIdleTick, unless, type WorkInvariant } from '../work/work-invariant.ts';
 import { flawIn, sumsText } from './comparison.ts';
 
 // The invariants of a single task, by docs/guide/tasks.md.

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../src/core/clock.ts';
+import type { Clock } from '../../../src/core/time.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { SmallLimits } from '../../plan/plan.ts';
 import type { Invariant } from '../invariant.ts';

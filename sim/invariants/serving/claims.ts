@@ -1,5 +1,5 @@
-import type { Clock } from '../../../src/core/clock.ts';
 import type { AgentId, LogIndex } from '../../../src/core/ids.ts';
+import type { Clock } from '../../../src/core/time.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { ClaimRequest, HandedTask } from '../../../src/replica/work/claims.ts';
 import { maxTags } from '../../../src/state/bounds.ts';

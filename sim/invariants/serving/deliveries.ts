@@ -1,5 +1,5 @@
-import type { Clock } from '../../../src/core/clock.ts';
 import type { TaskId } from '../../../src/core/ids.ts';
+import type { Clock } from '../../../src/core/time.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import { fenceOf, isHeld } from '../../../src/tasks/task.ts';

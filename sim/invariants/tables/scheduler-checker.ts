@@ -3,20 +3,18 @@ import type { AgentId, TaskId } from '../../../src/core/ids.ts';
 import type { Random } from '../../../src/core/random.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
 import type { Command } from '../../../src/state/commands.ts';
-import type { ClusterState } from '../../../src/state/state.ts';
+import { ClusterState } from '../../../src/state/state.ts';
+import { hasWork } from '../../../src/tasks/candidates.ts';
+import type { Assignment } from '../../../src/tasks/choices.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import { hasOutage } from '../../../src/tasks/gates/outage.ts';
 import type { QueueSettings } from '../../../src/tasks/queues.ts';
-import type { Assignment } from '../../../src/tasks/choices.ts';
-import { hasWork } from '../../../src/tasks/candidates.ts';
-import { knownBreakersOf, schedule } from '../../../src/tasks/scheduler.ts';
 import { SchedulerMemory } from '../../../src/tasks/scheduler-memory.ts';
+import { knownBreakersOf, schedule } from '../../../src/tasks/scheduler.ts';
 import type { StoredTask } from '../../../src/tasks/stored-task.ts';
 import type { Task } from '../../../src/tasks/task.ts';
 import { hold } from '../../violation.ts';
-import { checkGrouping } from './grouping.ts';
 import { drawClaims, SchedulerModel, readyTasks } from './scheduler-model.ts';
-import { PriorityAging } from './priority-aging.ts';
 
 /** Up to so many unfinished tasks, no limit on the cost of a round changes its choices. */
 export const maxJudged = 60;
@@ -177,5 +175,73 @@ export class SchedulerChecker {
     this.#given.set(id, { turn, share: level === undefined ? share : level + 1 / weight });
     if (hasOutage(queue)) this.#trials.set(queue.name, new Map(this.#trials.get(queue.name)).set(task.type, turn));
     else this.#trials.delete(queue.name);
+  }
+}
+
+const name = 'grouping-keeps-choices';
+
+const textOf = (assignments: readonly Assignment[]): string => assignments.map(({ task, agent }) => `${task} to ${agent}`).join(', ');
+
+/**
+ * In production the scheduler reorders the choices of a round, to bring tasks together that are alike
+ * (`src/tasks/choices.ts`). Each agent must get the same tasks as without that, tasks that are alike must keep their
+ * order, and the state must accept the new order.
+ */
+function checkGrouping(
+  state: ClusterState,
+  inFlight: readonly Assignment[],
+  chosen: readonly Assignment[],
+  grouped: readonly Assignment[],
+): void {
+  const like = (model: Assignment, all: readonly Assignment[]): string =>
+    textOf(
+      all.filter(({ task, agent }) => agent === model.agent && state.tasks.record(task)?.shared === state.tasks.record(model.task)?.shared),
+    );
+  const isSame = grouped.length === chosen.length && chosen.every((model) => like(model, chosen) === like(model, grouped));
+  hold(isSame, name, () => `the choices ${textOf(chosen)} have become ${textOf(grouped)}`);
+  if (textOf(chosen) === textOf(grouped)) return;
+  const copy = ClusterState.restore(state.snapshot(), state.limits);
+  const assignments = [...inFlight, ...grouped];
+  const command = { op: 'AssignTasks', assignments, nodes: ['n1'], ...knownBreakersOf(state, assignments) } as const;
+  copy.apply(copy.index + 1, copy.ts, { session: 0, seq: 0, acked: 0, idempotencyKey: undefined, command }, []);
+  const skipped = grouped.filter(({ task, agent }) => copy.tasks.get(task)?.agent !== agent);
+  hold(skipped.length === 0, name, () => `of ${textOf(grouped)}, the state refuses ${textOf(skipped)}`);
+}
+
+interface Start extends Pick<StoredTask, 'queue' | 'signature' | 'priority'> {
+  readonly ts: number;
+  /** The tasks that could have started in its place. */
+  readonly rivals: readonly string[];
+}
+
+/** A release may move a task to another lane. */
+const placeOf = ({ id, signature }: StoredTask): string => id + signature;
+
+/** Says by the starts so far how urgent a task has become (docs/guide/queues.md, "Which task is next"). */
+class PriorityAging {
+  readonly #starts: Start[] = [];
+  readonly #returnedTs = new Map<string, number>();
+
+  /** Lanes age, and not tasks. While a budget held this task back, a younger one may have reset its lane's clock. */
+  onReturn(id: string, ts: number): void {
+    this.#returnedTs.set(id, ts);
+  }
+
+  onStart({ queue, signature, priority }: StoredTask, rivals: readonly StoredTask[], ts: number): void {
+    this.#starts.push({ queue, signature, priority, ts, rivals: rivals.map(placeOf) });
+  }
+
+  /** Bounds, because the scheduler notes an overtaking once a round, and only for the tasks that it sees. */
+  urgencyOf({ queues, ts }: ClusterState, task: StoredTask): { readonly least: number; readonly most: number } {
+    const { agingMs = 30_000 } = queues.of(task).settings;
+    const own = this.#starts.findLast(({ signature, priority }) => signature === task.signature && priority === task.priority);
+    const sinceTs = Math.max(task.notBeforeTs, own?.ts ?? 0);
+    const higher = this.#starts.filter((start) => start.queue === task.queue && start.priority > task.priority && start.ts >= sinceTs);
+    const presentTs = Math.max(sinceTs, this.#returnedTs.get(task.id) ?? 0);
+    const certain =
+      task.extras?.key === undefined ? higher.find((start) => start.ts > presentTs && start.rivals.includes(placeOf(task))) : undefined;
+    const since = (start: Start | undefined): number =>
+      start === undefined || agingMs === 0 ? task.priority : Math.min(9, task.priority + Math.floor((ts - start.ts) / agingMs));
+    return { least: since(certain), most: since(higher[0]) };
   }
 }

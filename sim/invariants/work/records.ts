@@ -1,7 +1,7 @@
 import type { TaskId } from '../../../src/core/ids.ts';
+import { isBroken } from '../../../src/registry/agent.ts';
 import type { Submission } from '../../../src/state/work-fields.ts';
 import type { Rule } from '../../../src/tasks/rule.ts';
-import { isBroken } from '../../../src/registry/agent.ts';
 import { isHeld, isTerminal, isWaiting } from '../../../src/tasks/task.ts';
 import { type QueueModel, type QueuedTask, isAnswer, isReadmission, submissionsIn, namedBy } from '../../model/queue-model.ts';
 import { firstFlaw, isIdleTick, unless, type WorkInvariant } from './work-invariant.ts';

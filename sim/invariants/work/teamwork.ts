@@ -1,4 +1,4 @@
-import { matches } from '../../../src/core/glob.ts';
+import { matches } from '../../../src/core/text.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import type { StateEvent } from '../../../src/tasks/events.ts';
 import type { QueueModel } from '../../model/queue-model.ts';

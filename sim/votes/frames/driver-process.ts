@@ -1,13 +1,13 @@
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 import { assert } from '../../../src/core/assert.ts';
 import type { NodeId } from '../../../src/core/ids.ts';
-import type { Random } from '../../../src/core/random.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
+import type { Random } from '../../../src/core/random.ts';
 import { createAgreementKey, nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Budgets } from '../../../src/intake/budgets.ts';
+import type { VoteChange } from '../../../src/storage/store.ts';
 import { VoteEpochs } from '../../../src/voting/vote-epochs.ts';
 import type { Voting } from '../../../src/voting/voting.ts';
-import type { VoteChange } from '../../../src/storage/store.ts';
 import type { EventQueue } from '../../event-queue.ts';
 import { hold } from '../../violation.ts';
 import type { Opinion } from '../vote-plan.ts';

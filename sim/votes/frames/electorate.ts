@@ -1,15 +1,15 @@
-import { signBatch, type Signable } from '../../../src/byzantine/certificates/attestation.ts';
 import type { Ballot, BatchSignature, Expiry, SignedBallot, SignedExpiry } from '../../../src/byzantine/ballots/ballot.ts';
+import type { VoteCrypto, Outcome, Value } from '../../../src/byzantine/ballots/witness.ts';
+import { signBatch, type Signable } from '../../../src/byzantine/certificates/attestation.ts';
 import type { Trust } from '../../../src/byzantine/certificates/certificate.ts';
+import { memberCrypto, rememberSignatures } from '../../../src/byzantine/certificates/member-crypto.ts';
 import { genesisConfiguration } from '../../../src/byzantine/configuration.ts';
 import { configurationDigest, outcomeValue } from '../../../src/byzantine/encoding/encoding.ts';
+import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import type { EpochConfiguration, MemberIndex } from '../../../src/byzantine/epoch.ts';
-import { memberCrypto, rememberSignatures } from '../../../src/byzantine/certificates/member-crypto.ts';
 import type { ProposalId } from '../../../src/byzantine/proposal.ts';
-import type { VoteCrypto, Outcome, Value } from '../../../src/byzantine/ballots/witness.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { nodeHashes, type SigningKey, signingKey, verifySignature } from '../../../src/crypto/node.ts';
-import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import type { Forge } from '../light-crypto.ts';
 
 /** N members with real identities, the same in every run. The simulated world can sign for any of them. */

@@ -1,13 +1,13 @@
-import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
-import { decodeVoteFrame } from '../../../src/byzantine/channel/frame.ts';
+import type { Statement } from '../../../src/byzantine/agreement/statement.ts';
+import type { ProposalFacts, SignedBallot } from '../../../src/byzantine/ballots/ballot.ts';
 import { decodeCertificate } from '../../../src/byzantine/certificates/certificate.ts';
+import { decodeVoteFrame } from '../../../src/byzantine/channel/frame.ts';
 import { decodeAnnouncement } from '../../../src/byzantine/channel/key-announcement.ts';
+import { type FrameRecord, unpackRecords } from '../../../src/byzantine/channel/records.ts';
+import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 import type { ByzantineMessage } from '../../../src/byzantine/messages.ts';
 import type { ProposalId, SignedProposal } from '../../../src/byzantine/proposal.ts';
 import type { DurableVoteState } from '../../../src/byzantine/ready.ts';
-import { type FrameRecord, unpackRecords } from '../../../src/byzantine/channel/records.ts';
-import type { ProposalFacts, SignedBallot } from '../../../src/byzantine/ballots/ballot.ts';
-import type { Statement } from '../../../src/byzantine/agreement/statement.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { nodeHashes } from '../../../src/crypto/node.ts';
 import type { VoteRecord } from '../../../src/storage/store.ts';

@@ -1,10 +1,10 @@
+import type { ProposalFacts } from '../../../src/byzantine/ballots/ballot.ts';
+import type { VoteCrypto, Value, Witness } from '../../../src/byzantine/ballots/witness.ts';
 import type { Certificate } from '../../../src/byzantine/certificates/certificate.ts';
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import type { ByzantineMessage } from '../../../src/byzantine/messages.ts';
-import type { ProposalFacts } from '../../../src/byzantine/ballots/ballot.ts';
 import type { DurableVoteState } from '../../../src/byzantine/ready.ts';
-import type { VoteCrypto, Value, Witness } from '../../../src/byzantine/ballots/witness.ts';
 
 /** Facts that the invariants of one vote may use. */
 export interface VoteFacts {

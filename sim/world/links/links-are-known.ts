@@ -1,12 +1,12 @@
 import type { NodeId } from '../../../src/core/ids.ts';
 import { Assembly } from '../../../src/node/assembly.ts';
 import { isJoint, members } from '../../../src/raft/configuration.ts';
+import type { Invariant, NodeView } from '../../invariants/invariant.ts';
 import { type Action, isUsual, type Plan } from '../../plan/plan.ts';
 import { hold } from '../../violation.ts';
 import type { Machine, MachineWorld } from '../machine.ts';
 import type { VirtualNetwork } from '../network.ts';
 import type { NodeProcess } from '../node-process.ts';
-import type { Invariant, NodeView } from '../../invariants/invariant.ts';
 import { checkStanding, checkView } from './reports.ts';
 import { TrueNetwork } from './true-network.ts';
 

@@ -1,3 +1,4 @@
+import { agreedText } from '../../contract/agreement.ts';
 import type { rowAnswer, rowsAnswer } from '../../contract/answers/batches.ts';
 import { exactCells } from '../../contract/exact-cells.ts';
 import type { ViewOf } from '../../contract/view.ts';
@@ -14,7 +15,6 @@ import { gapsView } from '../history-views.ts';
 import type { ReadBounds } from '../past/task-records.ts';
 import { shownJson } from '../text.ts';
 import { amountsView, maxPageText, weightOfTask } from '../views.ts';
-import { type RowFilter, rowTestOf } from './row-filter.ts';
 
 type Caller = Parameters<NodeService['history']['lookup']>[2];
 
@@ -154,4 +154,36 @@ function rowView(row: number, task: StoredTask): ViewOf<typeof rowAnswer> {
     usage: spent && amountsView(spent),
     reusedFrom: reusedFromOf(task),
   };
+}
+
+interface RowFilter {
+  readonly state?: string | undefined;
+  readonly search?: string | undefined;
+}
+
+/** No one types a cell's line breaks, no-break spaces or decomposed accents. */
+const folded = (text: string): string => text.normalize('NFKC').toLowerCase().replaceAll(/\s+/g, ' ');
+
+/** Returns the test of a row, which gets undefined for a missing row. */
+function rowTestOf({ state, search }: RowFilter): (task: Task | undefined) => boolean {
+  const wanted = search === undefined ? undefined : folded(search).trim();
+  return (task) => {
+    if (task === undefined) return (state ?? 'missing') === 'missing' && wanted === undefined;
+    if (state === 'disputed' ? !isDisputed(task) : (state ?? task.state) !== task.state) return false;
+    return wanted === undefined || contains(cellsOf(task), wanted);
+  };
+}
+
+const cellsOf = ({ payload, result = 'null', error, extras = {} }: Task): readonly unknown[] => [
+  shownJson(payload),
+  shownJson(result),
+  error,
+  agreedText(extras),
+];
+
+/** Looks only at values, because every row has the names of the columns. */
+function contains(value: unknown, wanted: string): boolean {
+  if (value === undefined || value === null) return false;
+  if (typeof value === 'object') return Object.values(value).some((each) => contains(each, wanted));
+  return folded(typeof value === 'string' ? value : JSON.stringify(value)).includes(wanted);
 }

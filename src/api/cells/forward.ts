@@ -1,14 +1,14 @@
 import { atMost } from '../../client/at-most.ts';
-import { Semaphore } from '../../client/semaphore.ts';
 import { HttpError } from '../../client/link/http-error.ts';
 import { ClusterHttp } from '../../client/link/http.ts';
 import type { HttpAnswer } from '../../client/link/secure-fetch.ts';
+import { Semaphore } from '../../client/semaphore.ts';
 import type { Surroundings } from '../../client/surroundings.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { SharedCapacity } from '../../intake/shared-capacity.ts';
-import { tokenIdIn } from '../../state/tokens.ts';
 import type { CellDirectory } from '../../node/members/cell-directory.ts';
+import { tokenIdIn } from '../../state/tokens.ts';
 import { bearerOf } from '../callers.ts';
 import { smallAnswerBytes, smallBodyBytes } from '../port/open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from '../route.ts';

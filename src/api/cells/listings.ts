@@ -3,7 +3,7 @@ import { statsAnswer, statsQuery } from '../../contract/history-stats.ts';
 import { sumOfStats } from '../../contract/stats-sums.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { weightOfJson } from '../../core/json-text.ts';
-import { byText } from '../../core/text-order.ts';
+import { byText } from '../../core/text.ts';
 import { fitting } from '../views.ts';
 import { type CellCall, isOutage, missingIn, type CellOutcome, valuesIn, type Way } from './cell-call.ts';
 import type { Sending } from './forward.ts';

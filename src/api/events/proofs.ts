@@ -1,5 +1,5 @@
-import type { Timers } from '../../core/clock.ts';
 import { proofEvent, proofEveryMs } from '../../core/proofs.ts';
+import type { Timers } from '../../core/time.ts';
 import type { NodeService } from '../../node/service.ts';
 
 /** The pause after a read that has failed, as during an election. */

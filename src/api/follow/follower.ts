@@ -1,7 +1,7 @@
 import type { updateAnswer } from '../../contract/answers/task-updates.ts';
 import type { ViewOf } from '../../contract/view.ts';
-import type { Timers } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import type { Timers } from '../../core/time.ts';
 import type { NodeService } from '../../node/service.ts';
 import { waitUntil } from '../../node/waits.ts';
 import type { Task } from '../../tasks/task.ts';
@@ -11,8 +11,8 @@ import type { AttemptOutput } from '../../wire/attempt-output.ts';
 import { offsetAfter, textOfPiece } from '../../wire/output.ts';
 import { OutputReading } from '../past/output-reading.ts';
 import { type ReadBounds, TaskRecords } from '../past/task-records.ts';
-import { Family } from './family.ts';
 import type { FamilyMember } from './family-member.ts';
+import { Family } from './family.ts';
 import { endId, type FollowPosition } from './position.ts';
 import { type ChangeStep, planRound, type RunStep } from './round.ts';
 

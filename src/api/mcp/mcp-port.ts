@@ -16,8 +16,8 @@ import { nameFrom } from '../../mcp/tools/agents.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Access } from '../callers.ts';
 import { sourceOf } from '../port/source.ts';
-import { OwnRoutes } from './own-routes.ts';
 import { alreadySent, type AnswerTo, type Route, type RouteContext } from '../route.ts';
+import { OwnRoutes } from './own-routes.ts';
 
 type McpAnswer = AnswerTo<typeof mcpAnswers> | typeof alreadySent;
 

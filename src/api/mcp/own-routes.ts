@@ -3,15 +3,15 @@ import * as z from 'zod';
 import { failure, failureCode, QuorateError } from '../../core/errors.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { systemTimers } from '../../core/system-time.ts';
+import { eventTurns } from '../../intake/stream-limits.ts';
 import type { McpCluster, McpMethod, McpRequest } from '../../mcp/cluster.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { ToldEvent } from '../../replica/event-log.ts';
+import { sizeOf } from '../../wire/stream.ts';
 import { type Access, bearerOf, maySee, rightsOf } from '../callers.ts';
 import { followInTurns, priceOfTelling } from '../events/new-events.ts';
 import { smallBodyBytes } from '../port/open-requests.ts';
 import type { Route, RouteAnswer, RouteContext } from '../route.ts';
-import { sizeOf } from '../../wire/stream.ts';
-import { eventTurns } from '../../intake/stream-limits.ts';
 
 const problemSchema = z.looseObject({ code: z.string(), detail: z.string() });
 

@@ -3,12 +3,12 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { getHeapStatistics } from 'node:v8';
-import { addToCount } from '../../core/counts.ts';
+import { addToCount } from '../../core/collections.ts';
+import { problem, rawProblem, type Problem } from '../problem.ts';
 import { maxHostLength } from './access.ts';
 import type { Authority } from './authority.ts';
 import { openFilesLimit } from './open-files.ts';
 import { cutOff, type PieceLimits, ReadCostLimiter } from './pieces.ts';
-import { problem, rawProblem, type Problem } from '../problem.ts';
 import { sourceOf } from './source.ts';
 
 /** Limits on what clients may cost a node. */

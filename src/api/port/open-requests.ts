@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';
-import { LinkedList } from '../../core/linked-list.ts';
-import type { Clock } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { LinkedList } from '../../core/linked-list.ts';
 import { systemClock } from '../../core/system-time.ts';
+import type { Clock } from '../../core/time.ts';
 import { SharedCapacity, CapacityShare } from '../../intake/shared-capacity.ts';
 import type { Interruption } from '../../node/service.ts';
 import { maxCommandBytes } from '../../wire/limits.ts';

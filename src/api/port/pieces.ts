@@ -2,8 +2,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { backgroundTimers, systemClock } from '../../core/system-time.ts';
-import { SharedCapacity, CapacityShare } from '../../intake/shared-capacity.ts';
 import { ReadThrottle, type Pausable } from '../../intake/read-throttle.ts';
+import { SharedCapacity, CapacityShare } from '../../intake/shared-capacity.ts';
 import { sourceOf } from './source.ts';
 
 // Bytes arrive in pieces: packets, records of TLS, and chunks. Each costs time and memory, even if it is a single byte.

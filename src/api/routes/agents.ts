@@ -35,8 +35,8 @@ import { indexOfFence, isHeld } from '../../tasks/task.ts';
 import { agentNotFound } from '../agent-not-found.ts';
 import { knowRegistration } from '../callers.ts';
 import { removedNode } from '../problem.ts';
-import { requestDigest } from '../repeats/idempotency-cache.ts';
 import { beginningOf } from '../repeats/first-copy.ts';
+import { requestDigest } from '../repeats/idempotency-cache.ts';
 import { indexHeader, jsonText, type Ok, resultOf, route, type Route, type Sent, type Submit } from '../route.ts';
 import { agentView, fitting, handedView } from '../views.ts';
 

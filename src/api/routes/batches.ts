@@ -13,7 +13,7 @@ import { emptyBody, noQuery } from '../../contract/requests/general.ts';
 import { submitQuery } from '../../contract/requests/tasks.ts';
 import { taskBudgetBody } from '../../contract/steps.ts';
 import { taskId } from '../../core/ids.ts';
-import { searchFor } from '../../core/search.ts';
+import { searchFor } from '../../core/text.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { StoredBatch } from '../../tasks/batches.ts';
 import { batchNamed, batchView } from '../batches/batch-view.ts';

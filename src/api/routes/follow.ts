@@ -1,7 +1,7 @@
 import { readQuery } from '../../contract/requests/general.ts';
 import { taskParams } from '../../contract/requests/tasks.ts';
-import type { Timers } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import type { Timers } from '../../core/time.ts';
 import { SharedCapacity, CapacityShare } from '../../intake/shared-capacity.ts';
 import type { NodeService } from '../../node/service.ts';
 import { firstIndexOf, type Task } from '../../tasks/task.ts';

@@ -5,7 +5,7 @@ import { checkpointBody, deltaBody, groupParams, moveBody } from '../../contract
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId } from '../../core/ids.ts';
-import { byText } from '../../core/text-order.ts';
+import { byText } from '../../core/text.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { Seat } from '../../registry/seats.ts';
 import type { CommandResult } from '../../state/results.ts';

@@ -13,7 +13,7 @@ import {
   transactionBody,
 } from '../../contract/requests/keys.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { searchFor } from '../../core/search.ts';
+import { searchFor } from '../../core/text.ts';
 import type { NodeService, Page } from '../../node/service.ts';
 import { checkValueSize } from '../../state/input-rules.ts';
 import type { KeyEntry, KeyValue } from '../../state/key-value.ts';

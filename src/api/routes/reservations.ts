@@ -8,7 +8,7 @@ import { reserveBody } from '../../contract/requests/reservations.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId } from '../../core/ids.ts';
-import { searchFor } from '../../core/search.ts';
+import { searchFor } from '../../core/text.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import { reservationId } from '../../state/lapses.ts';

@@ -4,10 +4,10 @@ import { keyDeleteQuery, prefixQuery, keyQuery } from '../../contract/requests/k
 import { sessionBody, sessionParams, sessionTouchBody } from '../../contract/requests/sessions.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { checkJsonText, weightOfJson } from '../../core/json-text.ts';
-import { sessionPrefix } from '../../core/session-keys.ts';
+import { sessionPrefix } from '../../core/reserved-names.ts';
 import type { Interruption, NodeService } from '../../node/service.ts';
-import type { KeyEntry } from '../../state/key-value.ts';
 import { checkValueSize } from '../../state/input-rules.ts';
+import type { KeyEntry } from '../../state/key-value.ts';
 import { indexHeader, resultOf, route, type Route } from '../route.ts';
 import { shownJson } from '../text.ts';
 import { fitting } from '../views.ts';

@@ -5,14 +5,14 @@ import { ballotBody, type VoteBody, voteParams, voteQuery, votesBody, votesQuery
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isObject } from '../../core/object-of.ts';
-import { searchFor } from '../../core/search.ts';
+import { searchFor } from '../../core/text.ts';
 import type { NodeService, VoteService } from '../../node/service.ts';
 import { certificateDocument, type CertificateDocument, type DecidedItem, evidenceDocument } from '../../verify/document.ts';
 import type { OpenedVote, VoteState, VoteView } from '../../voting/vote-views.ts';
-import { byVoter } from '../votes/by-voter.ts';
-import { refuseMisled } from '../votes/misleading-votes.ts';
 import { route, type Route, type RouteContext } from '../route.ts';
 import { fitting } from '../views.ts';
+import { byVoter } from '../votes/by-voter.ts';
+import { refuseMisled } from '../votes/misleading-votes.ts';
 
 /** How long to wait for other nodes to report a vote that this node doesn't know. */
 const seekMs = 500;

@@ -1,20 +1,25 @@
-import type { Timers } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { type AgentId, type NodeId, taskId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
+import type { Timers } from '../../core/time.ts';
 import { TransientMap } from '../../core/transient-map.ts';
+import { type LargeValue, pastBytes, streamSharesOf, type StreamShares, streamLimitsOf } from '../../intake/stream-limits.ts';
 import type { BeatAnswer, NodeService } from '../../node/service.ts';
-import type { Subject } from '../../state/subject.ts';
-import { encodeSessionCommand, resultFields } from '../../wire/commands.ts';
 import { maxKeyLength, maxNameLength } from '../../state/bounds.ts';
 import { Flaw } from '../../state/field.ts';
+import type { Subject } from '../../state/subject.ts';
+import { floorRefusal } from '../../state/versions.ts';
+import { encodeSessionCommand, resultFields } from '../../wire/commands.ts';
 import { maxSharedBeats } from '../../wire/limits.ts';
 import { FieldReader } from '../../wire/reader.ts';
 import { eventsReply, failureReply, sizeOf, type StreamReply, type StreamRequest, type StreamSocket } from '../../wire/stream.ts';
 import { anyone, type Caller, knowRegistration, lacksAssignment } from '../callers.ts';
 import { knowAssignment, stepsPage, tailWaitMs, taskHeldBy } from '../saved-steps.ts';
 import type { TaskReader } from '../task-record.ts';
+import { EventFeed } from './events.ts';
+import { ReceiveQuota } from './receive-quota.ts';
 import { streamRefusal } from './refusal.ts';
+import { ReplyQueue } from './reply-queue.ts';
 import {
   type Arrived,
   type Beat,
@@ -35,13 +40,8 @@ import {
   ticketFor,
   touchFor,
 } from './requests.ts';
-import { ReceiveQuota } from './receive-quota.ts';
-import { EventFeed } from './events.ts';
-import { UnconfirmedTasks } from './unconfirmed-tasks.ts';
-import { ReplyQueue } from './reply-queue.ts';
 import { ResultWaits } from './result-waits.ts';
-import { type LargeValue, pastBytes, streamSharesOf, type StreamShares, streamLimitsOf } from '../../intake/stream-limits.ts';
-import { floorRefusal } from '../../state/versions.ts';
+import { UnconfirmedTasks } from './unconfirmed-tasks.ts';
 
 /** Limit on the unanswered requests of one connection: as many as one session may have in flight. */
 const maxInFlight = 16_384;

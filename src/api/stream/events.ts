@@ -1,11 +1,11 @@
 import { isTemporary } from '../../core/retry.ts';
-import { type EventPlace, isNewAfter, newLogGap, placeAfter, type ToldEvent } from '../../replica/event-log.ts';
+import type { ClientTurns } from '../../intake/fair-turns.ts';
 import type { NodeService } from '../../node/service.ts';
+import { type EventPlace, isNewAfter, newLogGap, placeAfter, type ToldEvent } from '../../replica/event-log.ts';
 import { encodeEvents, sizeOf } from '../../wire/stream.ts';
 import { anyone, type Caller, maySee } from '../callers.ts';
-import { followInTurns, isOfAnotherLog, priceOfTelling } from '../events/new-events.ts';
 import { isLastOfId } from '../events/event-texts.ts';
-import type { ClientTurns } from '../../intake/fair-turns.ts';
+import { followInTurns, isOfAnotherLog, priceOfTelling } from '../events/new-events.ts';
 
 type Source = Pick<NodeService, 'eventsAfter' | 'subscribe' | 'status' | 'readPoint'>;
 

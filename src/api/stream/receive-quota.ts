@@ -1,6 +1,6 @@
+import type { StreamShares } from '../../intake/stream-limits.ts';
 import { pieceBytes } from '../port/open-requests.ts';
 import type { Arrived } from './requests.ts';
-import type { StreamShares } from '../../intake/stream-limits.ts';
 import { WebSocketFrames } from './websocket-frames.ts';
 
 /** A fragment that `ws` has copied keeps a whole slab of Node's pool of buffers in memory. */

@@ -1,8 +1,8 @@
-import type { Timers } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import type { Timers } from '../../core/time.ts';
 import { TransientMap } from '../../core/transient-map.ts';
-import { streamMessages, type StreamReply, type StreamSocket } from '../../wire/stream.ts';
 import type { LargeValue, StreamShares } from '../../intake/stream-limits.ts';
+import { streamMessages, type StreamReply, type StreamSocket } from '../../wire/stream.ts';
 
 /** Unsent bytes beyond which a client is disconnected; it may reconnect. */
 const maxUnsentBytes = 16 * 1024 * 1024;

@@ -1,14 +1,13 @@
 import { type Cell, cellOfKey } from '../../core/cell.ts';
-import { wrongCell } from '../../state/cells.ts';
 import { type Failure, failure, messageOf, QuorateError } from '../../core/errors.ts';
 import { type AgentId, agentId } from '../../core/ids.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { type Logger, silentLogger } from '../../core/logger.ts';
 import { isObject } from '../../core/object-of.ts';
+import type { ClientTurns } from '../../intake/fair-turns.ts';
+import type { LargeValue } from '../../intake/stream-limits.ts';
 import type { HeardReport, KeyLife, NodeService, NodeStatus, TaskReport } from '../../node/service.ts';
 import type { ClaimRequest } from '../../replica/work/claims.ts';
-import type { Subject } from '../../state/subject.ts';
-import { answerLength } from '../../tasks/handed-texts.ts';
 import {
   lockBounds,
   maxKeyLength,
@@ -18,8 +17,11 @@ import {
   maxProgressNoteLength,
   maxTags,
 } from '../../state/bounds.ts';
+import { wrongCell } from '../../state/cells.ts';
 import { type Command, commandsIn, jsonOfCommand, type SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
+import type { Subject } from '../../state/subject.ts';
+import { answerLength } from '../../tasks/handed-texts.ts';
 import { runsOf } from '../../wire/claimed-runs.ts';
 import { decodeSessionCommand } from '../../wire/commands.ts';
 import { maxClaimWaitMs } from '../../wire/limits.ts';
@@ -29,9 +31,7 @@ import { FieldReader } from '../../wire/reader.ts';
 import { decodeRequests, maxStreamMessageBytes, sizeOf, type StreamRequest } from '../../wire/stream.ts';
 import type { Caller } from '../callers.ts';
 import { streamNeeds } from '../needs.ts';
-import type { ClientTurns } from '../../intake/fair-turns.ts';
 import type { UnconfirmedTasks } from './unconfirmed-tasks.ts';
-import type { LargeValue } from '../../intake/stream-limits.ts';
 
 /** Limit on the requests in one message. */
 export const maxRequests = 65_536;

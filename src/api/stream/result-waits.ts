@@ -1,8 +1,8 @@
-import { LinkedList } from '../../core/linked-list.ts';
-import type { Timers } from '../../core/clock.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { type TaskId, taskId } from '../../core/ids.ts';
+import { LinkedList } from '../../core/linked-list.ts';
 import type { Logger } from '../../core/logger.ts';
+import type { Timers } from '../../core/time.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { StreamShares } from '../../intake/stream-limits.ts';
 import type { NodeService } from '../../node/service.ts';

@@ -1,5 +1,5 @@
-import type { Timers } from '../../core/clock.ts';
 import type { AgentId } from '../../core/ids.ts';
+import type { Timers } from '../../core/time.ts';
 import type { NodeService } from '../../node/service.ts';
 import type { HandedTask } from '../../replica/work/claims.ts';
 

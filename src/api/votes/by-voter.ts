@@ -1,9 +1,9 @@
-import { anySignal } from '../../core/any-signal.ts';
-import { isDistrust, isTurnedAway, isUnconnected } from '../../core/connect-errors.ts';
+import { anySignal } from '../../core/abort-signals.ts';
 import { codeOf, failure, QuorateError } from '../../core/errors.ts';
+import { isDistrust, isTurnedAway, isUnconnected } from '../../core/hosts.ts';
 import { upgradeKeys } from '../../core/permit.ts';
-import { tokenIdIn } from '../../state/tokens.ts';
 import type { NodeService } from '../../node/service.ts';
+import { tokenIdIn } from '../../state/tokens.ts';
 import { bearerOf } from '../callers.ts';
 import type { Tls } from '../port/client-port.ts';
 import { type Fetch, fetchAs } from '../port/own-certificate.ts';

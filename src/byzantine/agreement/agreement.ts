@@ -1,10 +1,10 @@
+import type { Value } from '../ballots/witness.ts';
 import type { MemberIndex } from '../epoch.ts';
 import type { GroupSizes } from '../quorum.ts';
 import { groupSizes } from '../quorum.ts';
 import { acceptedAbove, acceptedIn, askedAbove, decisions, isSafe, toPropose, toVote } from './rules.ts';
 import type { Phase, Statement } from './statement.ts';
 import { inView, withVote } from './statement.ts';
-import type { Value } from '../ballots/witness.ts';
 
 /** The values that this member may vote for and would propose (external validity). */
 export interface Candidates {

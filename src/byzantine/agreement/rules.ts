@@ -1,7 +1,7 @@
+import type { Value } from '../ballots/witness.ts';
 import type { GroupSizes } from '../quorum.ts';
 import type { Phase, Statement, Vote } from './statement.ts';
 import { previousVote } from './statement.ts';
-import type { Value } from '../ballots/witness.ts';
 
 /** The newest statement of each member, by member index. */
 export type Statements = readonly (Statement | undefined)[];

@@ -1,12 +1,12 @@
-import type { Candidates } from './agreement.ts';
 import type { BallotBox, BallotVerdict } from '../ballots/ballot-box.ts';
 import { ignored, rejected, taken } from '../ballots/ballot-box.ts';
-import type { MemberIndex } from '../epoch.ts';
 import type { ProposalFacts } from '../ballots/ballot.ts';
-import type { Statement } from './statement.ts';
-import { valuesOf } from './statement.ts';
 import { faultOf } from '../ballots/tally.ts';
 import type { VoteCrypto, Value, Witness } from '../ballots/witness.ts';
+import type { MemberIndex } from '../epoch.ts';
+import type { Candidates } from './agreement.ts';
+import type { Statement } from './statement.ts';
+import { valuesOf } from './statement.ts';
 
 /**
  * Limit of the witnesses that are kept for this member's statements. Beyond it, the oldest witness whose value the

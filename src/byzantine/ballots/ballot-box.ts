@@ -1,3 +1,6 @@
+import { equalBytes } from '../../core/bytes.ts';
+import type { MemberIndex } from '../epoch.ts';
+import type { Evidence } from '../evidence.ts';
 import {
   bitmapOf,
   isBallotFor,
@@ -8,9 +11,6 @@ import {
   type SignedExpiry,
   withBit,
 } from './ballot.ts';
-import { equalBytes } from '../../core/bytes.ts';
-import type { MemberIndex } from '../epoch.ts';
-import type { Evidence } from '../evidence.ts';
 import { Tally } from './tally.ts';
 import type { VoteCrypto, Outcome, Witness } from './witness.ts';
 

@@ -1,3 +1,4 @@
+import { byzantineQuorum } from '../quorum.ts';
 import {
   type Ballot,
   bitmapOf,
@@ -9,7 +10,6 @@ import {
   type SignedBallot,
   type SignedExpiry,
 } from './ballot.ts';
-import { byzantineQuorum } from '../quorum.ts';
 import { expired, type VoteCrypto, type Outcome, split, type Witness } from './witness.ts';
 
 /**

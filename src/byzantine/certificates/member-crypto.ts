@@ -1,11 +1,11 @@
 import { BoundedMap } from '../../core/bounded-map.ts';
 import { equalBytes } from '../../core/bytes.ts';
-import { digestOf } from '../digest.ts';
-import { verifyBatched } from './attestation.ts';
+import type { VoteCrypto } from '../ballots/witness.ts';
 import { type Hashes, signatureBytes, type VerifySignature } from '../crypto.ts';
+import { digestOf } from '../digest.ts';
 import { outcomeValue } from '../encoding/encoding.ts';
 import type { EpochConfiguration } from '../epoch.ts';
-import type { VoteCrypto } from '../ballots/witness.ts';
+import { verifyBatched } from './attestation.ts';
 
 /** Checks signatures with the keys of the epoch's members. */
 export function memberCrypto(hashes: Hashes, verify: VerifySignature, { members }: EpochConfiguration): VoteCrypto {

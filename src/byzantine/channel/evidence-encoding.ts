@@ -1,10 +1,10 @@
+import { regressionOf } from '../agreement/statement.ts';
 import { type ByteReader, type ByteWriter, decodeStrictly, encode } from '../encoding/bytes.ts';
 import { readSignedBallot, readSignedExpiry, writeSignedBallot, writeSignedExpiry } from '../encoding/encoding.ts';
+import { readStatement, writeStatement } from '../encoding/statement-encoding.ts';
 import { maxMembers } from '../epoch.ts';
 import type { Accusation, Evidence } from '../evidence.ts';
 import { readSignedAttestation, writeSignedAttestation } from './records.ts';
-import { regressionOf } from '../agreement/statement.ts';
-import { readStatement, writeStatement } from '../encoding/statement-encoding.ts';
 
 // The numbers are permanent.
 const numbers = { double_ballot: 1, double_expiry: 2, double_attestation: 3, equivocation_mac: 4 } as const satisfies Record<

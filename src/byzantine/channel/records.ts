@@ -1,9 +1,10 @@
 import { assert } from '../../core/assert.ts';
-import type { SignedAttestation } from '../certificates/attestation.ts';
 import type { SignedBallot, SignedExpiry } from '../ballots/ballot.ts';
-import { ByteReader, ByteWriter, decodeStrictly, encode } from '../encoding/bytes.ts';
+import type { Value, Witness } from '../ballots/witness.ts';
+import type { SignedAttestation } from '../certificates/attestation.ts';
 import { maxCertificateBytes } from '../certificates/certificate.ts';
 import type { Digest } from '../digest.ts';
+import { ByteReader, ByteWriter, decodeStrictly, encode } from '../encoding/bytes.ts';
 import {
   maxSignedProposalBytes,
   readBatchSignature,
@@ -15,11 +16,10 @@ import {
   writeSignedExpiry,
   writeWitness,
 } from '../encoding/encoding.ts';
+import { readStatement, writeStatement } from '../encoding/statement-encoding.ts';
 import { maxMembers } from '../epoch.ts';
 import type { ByzantineMessage, StatementMessage } from '../messages.ts';
 import { type ProposalId, proposalLimits } from '../proposal.ts';
-import { readStatement, writeStatement } from '../encoding/statement-encoding.ts';
-import type { Value, Witness } from '../ballots/witness.ts';
 
 /** One record in a frame. */
 export type FrameRecord =

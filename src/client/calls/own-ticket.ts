@@ -4,9 +4,9 @@ import { isTemporary } from '../../core/retry.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import { ticketBroken } from '../../state/locks.ts';
 import { failedWith, ofKind, reasonIn } from '../answers.ts';
-import type { Requester } from './requester.ts';
 import { lacksSessionRoom } from '../link/session.ts';
 import { limit, pause } from '../timers.ts';
+import type { Requester } from './requester.ts';
 
 export type TicketRequest = Omit<CommandOf<'TakeTicket'>, 'op' | 'ticket'>;
 

@@ -1,6 +1,6 @@
 import { faultTolerance } from '../../byzantine/quorum.ts';
 import { codeOf, failure, QuorateError } from '../../core/errors.ts';
-import { isLoopback } from '../../core/loopback.ts';
+import { isLoopback } from '../../core/hosts.ts';
 import { majority } from '../../core/quorum.ts';
 import { isTemporaryCode } from '../../core/retry.ts';
 import { versionWith } from '../../core/state-rules.ts';

@@ -1,6 +1,6 @@
 import { failure, QuorateError } from '../../core/errors.ts';
 import { checkJsonText } from '../../core/json-text.ts';
-import { sessionPrefix } from '../../core/session-keys.ts';
+import { sessionPrefix } from '../../core/reserved-names.ts';
 import { isReachableKey } from '../../state/bounds.ts';
 import { checkValueSize } from '../../state/input-rules.ts';
 import { orNone } from '../answers.ts';

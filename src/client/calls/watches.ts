@@ -1,4 +1,4 @@
-import { anySignal } from '../../core/any-signal.ts';
+import { anySignal } from '../../core/abort-signals.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { staleAfterMs } from '../../core/proofs.ts';
 import { isReachableKey } from '../../state/bounds.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
-import { isLoopback } from '../../core/loopback.ts';
+import { isLoopback } from '../../core/hosts.ts';
 import { truthIn } from '../../core/quantities.ts';
 import { contextNamed, endpointsIn, type KnownCluster, readContexts } from './contexts-file.ts';
 import { SettingsError } from './settings-file.ts';

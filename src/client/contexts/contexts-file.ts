@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { nearest } from '../../core/edit-distance.ts';
 import type { Environment } from '../../core/environment.ts';
 import { codeOf, messageOf } from '../../core/errors.ts';
 import { isObject } from '../../core/object-of.ts';
+import { nearest } from '../../core/text.ts';
 import { SettingsError, settingsText } from './settings-file.ts';
 
 /** Name of the cluster of `dev up` in the working directory. It is always known. */

@@ -1,4 +1,4 @@
-import { anySignal } from '../../core/any-signal.ts';
+import { anySignal } from '../../core/abort-signals.ts';
 import { type Cell, type CellMap, cellOf, cellOfKey, cellOfSubmission, cellsFrom, drawnId, maxCells } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isObject } from '../../core/object-of.ts';

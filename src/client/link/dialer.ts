@@ -1,11 +1,9 @@
-import { type Failure, failure } from '../../core/errors.ts';
+import { failure, type Failure } from '../../core/errors.ts';
 import type { StreamReply } from '../../wire/stream.ts';
 import type { Surroundings } from '../surroundings.ts';
-import { explainHandshake, tokenRefusalIn } from './handshake.ts';
-import { FleetDetector, fleetTimes } from './fleet-detector.ts';
+import { farMs, hedgeAfterMs, HedgedDials } from './hedged-dials.ts';
 import { NodeSearch } from './node-search.ts';
 import { noNodeLeft, type Nodes } from './nodes.ts';
-import { farMs, hedgeAfterMs, HedgedDials } from './hedged-dials.ts';
 import { StreamConnection } from './stream-connection.ts';
 import { type Expected, StreamWatch, watchTickMs } from './stream-watch.ts';
 
@@ -305,4 +303,68 @@ export class Dialer {
     this.#cancelTimer();
     this.#cancelTimer = this.#surroundings.after(ms, job);
   }
+}
+
+/** How long a client still counts as part of a fleet at a node that is not crowded: the others may be on their way. */
+const lastsMs = 30_000;
+/**
+ * A node that takes in a fleet is slow. So it is the only one tried for `aloneMs`, and is not left within `stayMs`.
+ * The ticks of a stream are `restMs` further apart, because one process may have thousands of streams.
+ */
+const fleetTimes = { aloneMs: 2000, stayMs: 8000, restMs: 1500 };
+
+/**
+ * Knows whether this client shares its node with many others (decision 81). They all lose that node together,
+ * and each further connection that they open delays the renewals of all.
+ */
+class FleetDetector {
+  readonly #clock: Pick<Surroundings, 'now'>;
+  #node: { readonly is: 'crowded' } | { readonly is: 'roomy'; readonly fleetEndsMs: number } = { is: 'roomy', fleetEndsMs: -Infinity };
+
+  constructor(clock: Pick<Surroundings, 'now'>) {
+    this.#clock = clock;
+  }
+
+  get isMember(): boolean {
+    return this.#node.is === 'crowded' || this.#clock.now() < this.#node.fleetEndsMs;
+  }
+
+  onGreeting(isCrowded: boolean): void {
+    if (isCrowded) this.#node = { is: 'crowded' };
+    else if (this.#node.is === 'crowded') this.#node = { is: 'roomy', fleetEndsMs: this.#clock.now() + lastsMs };
+  }
+}
+
+// The reasons why a stream was not opened, from the errors of `ws`.
+
+const proxyAdvice =
+  'a proxy in front of the node must pass on WebSockets at /v1/stream, with the headers Upgrade and Connection ' +
+  '(nginx: proxy_http_version 1.1; proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection "upgrade")';
+
+/** The HTTP status that came in place of a WebSocket, if one did. */
+function handshakeStatus(error: string): number | undefined {
+  const status = /^Unexpected server response: (\d+)$/.exec(error)?.[1];
+  return status === undefined ? undefined : Number(status);
+}
+
+/** The failure for the callers, if the error means that the node doesn't accept the token. */
+function tokenRefusalIn(error: string, endpoint: string): Failure | undefined {
+  const status = handshakeStatus(error);
+  const detail = `${endpoint} accepts no stream with this token, or without one`;
+  if (status === 401) return failure('unauthorized', detail);
+  return status === 403 ? failure('forbidden', `${detail}; if the token is right, ${proxyAdvice}`) : undefined;
+}
+
+/** The error with its likely cause and the step to take, if it is one of the handshake. */
+function explainHandshake(error: string): string {
+  const status = handshakeStatus(error);
+  if (status !== undefined) return `the request for a WebSocket got HTTP ${status}; ${adviceFor(status)}`;
+  const isMangled = /^(Invalid (Upgrade|Sec-WebSocket-Accept) header|socket hang up|Opening handshake has timed out)$/.test(error);
+  return isMangled ? `the request for a WebSocket failed (${error}); if the node is running, ${proxyAdvice}` : error;
+}
+
+function adviceFor(status: number): string {
+  if (status === 421) return "add this host name to the node's http-allowed-hosts, or name a node of the right cell";
+  if (status >= 300 && status < 400) return `redirects are not followed, so name the final URL, for example with https; ${proxyAdvice}`;
+  return status >= 500 ? `the node may be down or starting; if it is ready, ${proxyAdvice}` : proxyAdvice;
 }

@@ -1,7 +1,7 @@
 import { type Failure, QuorateError } from '../../core/errors.ts';
 import { isNoticed } from '../../wire/stream.ts';
-import type { ClientStream, Subscription } from './stream.ts';
 import type { ClusterEvent, EventOptions } from '../types.ts';
+import type { ClientStream, Subscription } from './stream.ts';
 
 /**
  * Limit on events that wait for a slow consumer. At the limit the client unsubscribes, and later resubscribes from the

@@ -1,4 +1,4 @@
-import type { Timers } from '../../core/clock.ts';
+import type { Timers } from '../../core/time.ts';
 import type { StreamConnection } from './stream-connection.ts';
 
 /** The pause between two connections, as in Happy Eyeballs (RFC 8305, section 5). */

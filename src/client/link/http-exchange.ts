@@ -1,15 +1,15 @@
+import { bytesType } from '../../core/bytes.ts';
+import { codeOf, type Failure, failure, type FailureCode, messageOf } from '../../core/errors.ts';
+import { isDistrust, isUnconnected } from '../../core/hosts.ts';
 import { jsonIn } from '../../core/parse-json.ts';
 import { clusterHeader } from '../../core/proofs.ts';
-import { bytesType } from '../../core/bytes.ts';
-import { isDistrust, isUnconnected } from '../../core/connect-errors.ts';
-import { codeOf, type Failure, failure, type FailureCode, messageOf } from '../../core/errors.ts';
 import { isOperatorToken } from '../../state/tokens.ts';
 import { limit } from '../timers.ts';
 import { fileIn, piecesOf } from './http-body.ts';
 import { HttpError, httpErrorOf, type NodeLoss } from './http-error.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
-import type { NodeWatch } from './node-watch.ts';
 import { localNetworkHint } from './local-network.ts';
+import type { NodeWatch } from './node-watch.ts';
 
 /** A request at one node. */
 interface Attempt extends RequestOptions {

@@ -1,5 +1,7 @@
-import { anySignal } from '../../core/any-signal.ts';
+import { anySignal } from '../../core/abort-signals.ts';
+import type { TimeSource } from '../../core/awake-timer.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import { proofEvent, proofEveryMs } from '../../core/proofs.ts';
 import { afterLostAnswer } from '../../core/retry.ts';
 import { jsonOf } from '../arguments.ts';
 import { Semaphore } from '../semaphore.ts';
@@ -9,7 +11,6 @@ import { parseEvents, type ServerEvent } from './http-body.ts';
 import { HttpError, type NodeLoss, worseOf } from './http-error.ts';
 import { HttpExchange, type LongRead } from './http-exchange.ts';
 import type { HttpOptions, HttpQuery, Method, RequestOptions } from './http-options.ts';
-import { proofSilenceMs, withoutLateProofs } from './late-proofs.ts';
 import { type Look, NodeWatch, watchMs } from './node-watch.ts';
 import { Nodes, noNodeLeft } from './nodes.ts';
 
@@ -365,5 +366,26 @@ function encoded(body: unknown): Call['body'] {
     return jsonOf('request', body, Infinity);
   } catch (error) {
     throw error instanceof QuorateError ? new HttpError(error.failure, 0, { cause: error.cause }) : error;
+  }
+}
+
+/** A stream leaves a node that has missed two proofs. Another node can give one before the watch is stale. */
+const proofSilenceMs = 2.5 * proofEveryMs;
+
+/**
+ * Drops the proofs that may have waited in a buffer, as while the process was frozen. Such a proof is read late, and
+ * the others of its buffer right after it.
+ */
+export async function* withoutLateProofs(events: AsyncIterable<ServerEvent>, time: Pick<TimeSource, 'now'>): AsyncGenerator<ServerEvent> {
+  let lastMs = time.now();
+  let countsFromMs = lastMs;
+  for await (const event of events) {
+    if (event.event === proofEvent) {
+      const nowMs = time.now();
+      if (nowMs - lastMs > proofSilenceMs) countsFromMs = nowMs + proofEveryMs / 2;
+      lastMs = nowMs;
+      if (nowMs < countsFromMs) continue;
+    }
+    yield event;
   }
 }

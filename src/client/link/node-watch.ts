@@ -1,5 +1,5 @@
-import type { Timers } from '../../core/clock.ts';
 import { failure, type Failure } from '../../core/errors.ts';
+import type { Timers } from '../../core/time.ts';
 import { pause } from '../timers.ts';
 
 /** The pause between two looks at a node. Shorter requests need no watch. */

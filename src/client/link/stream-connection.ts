@@ -1,8 +1,8 @@
 import { failure } from '../../core/errors.ts';
 import { decodeReplies, readFailure, requestMessages, type StreamReply, type StreamSocket } from '../../wire/stream.ts';
-import type { SessionReply } from './session.ts';
 import type { Surroundings } from '../surroundings.ts';
 import { localNetworkHint } from './local-network.ts';
+import type { SessionReply } from './session.ts';
 
 interface StreamHandlers {
   /** A reply to a request of ours. */

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { isLoopback } from '../../core/loopback.ts';
+import { isLoopback } from '../../core/hosts.ts';
 import { backgroundTime, backgroundTimers } from '../../core/system-time.ts';
+import type { Timers } from '../../core/time.ts';
 import { isOperatorToken } from '../../state/tokens.ts';
 import { pause } from '../timers.ts';
 import type { ClientTls } from '../types.ts';
-import { firstAnswer } from './first-answer.ts';
 import { HttpError } from './http-error.ts';
 import { HttpExchange } from './http-exchange.ts';
 import { Nodes } from './nodes.ts';
@@ -280,4 +280,37 @@ export class VoterDirectory {
     else if (endpoints.some((given) => this.nodes.faultOf(given) === undefined)) return;
     void this.standIn(endpoints);
   }
+}
+
+/**
+ * Asks one endpoint after the other, and returns the first answer. The next one is asked when an earlier one has
+ * failed, or when the latest has had its head start. `ask` must not reject; its signal aborts once there is an answer.
+ */
+function firstAnswer<T>(
+  endpoints: readonly string[],
+  ask: (endpoint: string, signal: AbortSignal) => Promise<T | undefined>,
+  headStartMs: (endpoint: string) => number,
+  timers: Pick<Timers, 'after'>,
+): Promise<T | undefined> {
+  const waiting = [...endpoints];
+  const open = new Set<AbortController>();
+  let cancelTimer = (): void => {};
+  return new Promise((resolve) => {
+    const askNext = async (): Promise<void> => {
+      cancelTimer();
+      const endpoint = waiting.shift();
+      if (endpoint === undefined) return open.size === 0 ? resolve(undefined) : undefined;
+      const request = new AbortController();
+      open.add(request);
+      cancelTimer = timers.after(headStartMs(endpoint), () => void askNext());
+      const answer = await ask(endpoint, request.signal);
+      open.delete(request);
+      if (answer === undefined) return await askNext();
+      waiting.length = 0;
+      cancelTimer();
+      for (const other of open) other.abort();
+      return resolve(answer);
+    };
+    void askNext();
+  });
 }

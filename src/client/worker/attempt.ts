@@ -1,9 +1,9 @@
 import { minPauseMs } from '../../core/awake-timer.ts';
 import type { Suspension } from '../calls/steps.ts';
 import type { ClaimedTask } from '../types.ts';
+import { AttemptUpdates } from './attempt-updates.ts';
 import type { HandlerOutcome } from './outcome.ts';
 import { newUpload } from './send-window.ts';
-import { AttemptUpdates } from './attempt-updates.ts';
 
 /** Tasks that have come in one answer, with leases of one length. They share a receipt, and at first a lease. */
 export interface HeldRun {

@@ -1,7 +1,7 @@
-import type { Timers } from '../../core/clock.ts';
+import type { Timers } from '../../core/time.ts';
 import { pause } from '../timers.ts';
-import { FatalTaskError, type TaskContext, type TaskHandler } from './handler.ts';
 import { noteAwaited } from './handler-call.ts';
+import { FatalTaskError, type TaskContext, type TaskHandler } from './handler.ts';
 import { excused } from './step-rejections.ts';
 import type { TypedHandler } from './typed-handler.ts';
 

@@ -1,4 +1,4 @@
-import type { Timers } from '../../core/clock.ts';
+import type { Timers } from '../../core/time.ts';
 import { limit } from '../timers.ts';
 
 /** A condition variable: loops wait on it, and look at their state again whenever that may have changed. */

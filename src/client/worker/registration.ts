@@ -1,8 +1,8 @@
-import { noBroadcastsCapability } from '../../core/broadcast.ts';
 import { cellOf } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { agentId } from '../../core/ids.ts';
 import { instructionCapabilities, promptsCapability } from '../../core/instructions.ts';
+import { noBroadcastsCapability } from '../../core/reserved-names.ts';
 import { isTemporary } from '../../core/retry.ts';
 import { repositoryAmong } from '../../core/source.ts';
 import { stepsCapability } from '../../core/steps.ts';

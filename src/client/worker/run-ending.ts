@@ -3,7 +3,6 @@ import type { QuorateClient } from '../client.ts';
 import { pause } from '../timers.ts';
 import { type Attempt, type AttemptEvent, type AttemptReport, stopPatienceMs } from './attempt.ts';
 import { FatalTaskError } from './handler.ts';
-import { LazyAbort } from './lazy-abort.ts';
 import { outcomeOfThrown } from './outcome.ts';
 import type { StepOrder } from './step-order.ts';
 import { isStepRejection } from './step-rejections.ts';
@@ -202,4 +201,29 @@ function pauseText({ phase }: Attempt): string {
   if (phase.report.is === 'wait') return `waits at step ${phase.report.name}`;
   if (phase.report.is === 'unavailable') return `given back without using the attempt: ${phase.report.error}`;
   return 'error' in phase.report ? `failed: ${phase.report.error}` : 'waits, because its budget is used up';
+}
+
+/** An `AbortController` that makes its signal on first use. A signal and its event cost more than a quick step. */
+class LazyAbort {
+  #controller: AbortController | undefined;
+  #reason: Error | undefined;
+
+  get aborted(): boolean {
+    return this.#reason !== undefined;
+  }
+
+  get reason(): Error | undefined {
+    return this.#reason;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.aborted) this.#controller.abort(this.#reason);
+    return this.#controller.signal;
+  }
+
+  abort(reason: Error): void {
+    this.#reason ??= reason;
+    this.#controller?.abort(this.#reason);
+  }
 }

@@ -1,6 +1,6 @@
-import { ByteSemaphore, type BytePermit } from './byte-semaphore.ts';
 import type { QuorateClient } from '../client.ts';
 import type { Surroundings } from '../surroundings.ts';
+import { ByteSemaphore, type BytePermit } from './byte-semaphore.ts';
 
 /** The slowest link carries this many bytes well within a third of the default lease. */
 const least = 32 * 1024;

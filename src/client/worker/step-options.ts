@@ -1,9 +1,9 @@
-import { anySignal } from '../../core/any-signal.ts';
+import { anySignal } from '../../core/abort-signals.ts';
 import { afterAwake, type TimeSource } from '../../core/awake-timer.ts';
-import { dayMs } from '../../core/dates.ts';
 import { isObject } from '../../core/object-of.ts';
 import { millisecondsIn } from '../../core/quantities.ts';
 import { stepLimits } from '../../core/steps.ts';
+import { dayMs } from '../../core/time.ts';
 import { maxDelayMs } from '../../state/bounds.ts';
 import type { StepOptions, WaitTime } from './step-context.ts';
 

@@ -1,5 +1,5 @@
-import { dayMs } from '../../core/dates.ts';
 import { proposalLimits } from '../../byzantine/proposal.ts';
+import { dayMs } from '../../core/time.ts';
 import { Flaw } from '../../state/field.ts';
 import type { LoggedTerms } from '../../state/logged-votes.ts';
 import { termsField } from '../../state/vote-rules.ts';

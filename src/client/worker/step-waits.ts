@@ -1,4 +1,4 @@
-import { anySignal } from '../../core/any-signal.ts';
+import { anySignal } from '../../core/abort-signals.ts';
 import { stepLimits, type WaitKind } from '../../core/steps.ts';
 import type { LoggedTerms } from '../../state/logged-votes.ts';
 import type { Submission } from '../../state/work-fields.ts';

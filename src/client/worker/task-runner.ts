@@ -14,9 +14,9 @@ import {
   type StopReason,
 } from './attempt.ts';
 import { gathered } from './gathered.ts';
-import type { TaskHandler } from './handler.ts';
 import { HandlerCall, type HandlerEnd } from './handler-call.ts';
 import { HandlerFigures } from './handler-figures.ts';
+import type { TaskHandler } from './handler.ts';
 import { Leases } from './leases.ts';
 import type { HandlerOutcome } from './outcome.ts';
 import { Pacer } from './pacer.ts';

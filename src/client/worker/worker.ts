@@ -1,6 +1,6 @@
+import { anySignal } from '../../core/abort-signals.ts';
 import type { ValueChanges } from '../../core/agent-values.ts';
 import { afterAwake } from '../../core/awake-timer.ts';
-import { anySignal } from '../../core/any-signal.ts';
 import { cellsFrom } from '../../core/cell.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';

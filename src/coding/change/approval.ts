@@ -4,7 +4,7 @@ import { type QuorateClient, QuorateError } from '../../client/index.ts';
 import type { Change } from '../../contract/coding/change.ts';
 import { type Backoff, retryPauseMs } from '../../core/backoff.ts';
 import { changeVoteKind, changeVotePayload, changeVoteSubject, votedChangeOf } from '../../core/change-vote.ts';
-import { dayMs } from '../../core/dates.ts';
+import { dayMs } from '../../core/time.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
 import { SetupError } from '../../process/setup-error.ts';
 import { stepOf, unlessPaused } from './run-step.ts';

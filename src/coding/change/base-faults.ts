@@ -1,10 +1,10 @@
-import { maxNoteLength } from '../../state/bounds.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
 import { unavailable } from '../../executor/execution/unavailable.ts';
+import { maxNoteLength } from '../../state/bounds.ts';
 import { briefReasonOf, type CommandEnd } from './flag-command.ts';
+import { tryBase } from './fresh-check.ts';
 import type { ChangeParts } from './options.ts';
 import type { Origin } from './origin.ts';
-import { tryBase } from './fresh-check.ts';
 
 // Tells the faults of a base or of the machine from those of a change.
 

@@ -3,29 +3,29 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { FatalTaskError, WorkerUnavailableError } from '../../client/index.ts';
 import { shortenedText } from '../../client/worker/outcome.ts';
-import type { Change, Revision } from '../../contract/coding/change.ts';
+import { type Change, changeFiles, type Revision } from '../../contract/coding/change.ts';
 import { plainTextOf } from '../../contract/prompt.ts';
-import { messageOf } from '../../core/errors.ts';
-import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
+import { messageOf, QuorateError } from '../../core/errors.ts';
+import { isTemporary } from '../../core/retry.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
+import { makePlainFolder } from '../../process/untrusted-files.ts';
 import { changedPaths, type Diff, diffOf, someOf } from '../git/diff.ts';
 import { keepIgnored, type KeptFiles, keptFolderOf, keptIn } from '../git/kept-files.ts';
 import { baseAfterTurn } from '../git/moved-base.ts';
 import { branchOf, branchRef, saveRef } from '../git/refs.ts';
-import { makePlainFolder } from '../../process/untrusted-files.ts';
+import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import { openVote } from './approval.ts';
 import { reportIfBaseFails } from './base-faults.ts';
 import type { ChangeWorkspace } from './change-workspace.ts';
 import { checkCommit } from './check.ts';
-import { reasonOf } from './flag-command.ts';
-import { handIn } from './hand-in.ts';
+import { type CommandEnd, reasonOf } from './flag-command.ts';
+import { runFreshCheck, type CheckOutcome, tryBase, undisturbed } from './fresh-check.ts';
 import { checkFeedback, commitMessage, earlierWorkText, wholeSummary } from './messages.ts';
 import type { ChangeParts } from './options.ts';
 import { requirePushed, revisionOf } from './origin.ts';
 import { type ChangeProgress, ProgressKeeper } from './progress.ts';
 import { resolutionOf } from './resolution.ts';
 import { stepOf } from './run-step.ts';
-import { runFreshCheck, type CheckOutcome, tryBase, undisturbed } from './fresh-check.ts';
 
 /** The value of a check's step. Its fence names the branch, so a run that repeats the end makes no second one. */
 interface Verdict extends CheckOutcome {
@@ -291,4 +291,27 @@ export class ChangeRun {
   readonly #noteUnsaved = (error: unknown): void => {
     if (error !== this.#execution.context.signal.reason) this.#execution.note(`a save has failed: ${messageOf(error)}`);
   };
+}
+
+/** Attaches the files of a change. If its queue keeps none, the task still ends, because git has the work. */
+async function handIn(
+  { context, note }: Execution,
+  change: Change,
+  patch: Uint8Array | undefined,
+  check: CommandEnd | undefined,
+  resolution?: Uint8Array,
+): Promise<void> {
+  const inGit = `only git has it, in ${change.branch ?? change.commit}`;
+  if (patch === undefined) note(`the diff is over 8 MiB, so ${inGit}`);
+  const log = [check?.output.trimEnd(), check?.failure].filter(Boolean).join('\n');
+  try {
+    if (patch !== undefined) await context.attach(changeFiles.patch, patch);
+    if (resolution !== undefined) await context.attach(changeFiles.resolution, resolution);
+    if (log !== '') await context.attach(changeFiles.check, `${log}\n`);
+    // Last, because readers take it as the sign that the others are there.
+    await context.attach(changeFiles.facts, JSON.stringify(change));
+  } catch (error) {
+    if (!(error instanceof QuorateError) || isTemporary(error) || context.signal.aborted) throw error;
+    note(`the diff is not attached, so ${inGit}: ${error.message}`);
+  }
 }

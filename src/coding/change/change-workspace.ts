@@ -1,14 +1,14 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { FatalTaskError } from '../../client/index.ts';
-import { isThere } from '../../storage/files.ts';
-import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
+import { isThere } from '../../storage/files.ts';
 import { someOf } from '../git/diff.ts';
 import type { WorktreeSnapshots } from '../git/snapshots.ts';
 import { bareBaseline, type Baseline } from '../git/worktree-files.ts';
 import type { LockHolder } from '../git/worktree-lock.ts';
 import { Worktree } from '../git/worktree.ts';
+import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import { ruleOutSetupFault, setupFault } from './base-faults.ts';
 import { briefReasonOf, type CommandEnd, despitePauses, runFlagCommand, workspaceIn } from './flag-command.ts';
 import { conflictRequest, lacksCommit, revisionRequest, summaryIn } from './messages.ts';

@@ -9,8 +9,8 @@ import type { Repository } from '../git/repository.ts';
 import { submodulesIn } from '../git/worktree-files.ts';
 import { ruleOutSetupFault } from './base-faults.ts';
 import type { ChangeWorkspace } from './change-workspace.ts';
-import type { ChangeParts } from './options.ts';
 import { runCheck, runFreshCheck, type CheckOutcome, undisturbed } from './fresh-check.ts';
+import type { ChangeParts } from './options.ts';
 
 /** Judges the commit of a change. Nothing that the check writes becomes part of the change. */
 export async function checkCommit(

@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { delimiter, isAbsolute } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
-import { isBelow } from '../git/file-system.ts';
-import type { Repository } from '../git/repository.ts';
 import { runBounded } from '../../process/bounded-run.ts';
 import { SetupError } from '../../process/setup-error.ts';
+import { isBelow } from '../git/file-system.ts';
+import type { Repository } from '../git/repository.ts';
 import type { ChangeParts } from './options.ts';
 
 // A fresh checkout still inherits the worker's variables. If they lead into the user's checkout, a check may run the

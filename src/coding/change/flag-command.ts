@@ -3,14 +3,14 @@ import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { asWork, leaseWatchOf } from '../../client/worker/handler-call.ts';
 import type { Environment } from '../../core/environment.ts';
-import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
 import { hasEndedWithWorker } from '../../executor/execution/host.ts';
 import { WorkerBrokenError } from '../../executor/execution/unavailable.ts';
-import { noGitPlace } from '../git/git.ts';
-import type { Worktree } from '../git/worktree.ts';
 import { runBounded } from '../../process/bounded-run.ts';
 import { exitText } from '../../process/exit-error.ts';
+import { noGitPlace } from '../git/git.ts';
+import type { Worktree } from '../git/worktree.ts';
+import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import type { ChangeParts } from './options.ts';
 
 /** The end of a command's output that is kept, and that goes back to the tool. */

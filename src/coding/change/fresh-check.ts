@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import { type LockMode, withFolderLock } from '../../process/folder-lock.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
 import { bareBaseline, type Baseline, type WorktreeFiles } from '../git/worktree-files.ts';
 import { withScratchWorktree, type Worktree } from '../git/worktree.ts';
+import type { CodingWorkspace } from '../sandbox/coding-driver.ts';
 import { type CommandEnd, type CommandOwner, despitePauses, runFlagCommand, workspaceIn } from './flag-command.ts';
 import type { ChangeParts } from './options.ts';
 

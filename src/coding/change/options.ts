@@ -1,8 +1,8 @@
-import type { CodingDriver } from '../sandbox/coding-driver.ts';
 import type { Forge } from '../forge/forge.ts';
 import type { ForgeOptions } from '../forge/open-forge.ts';
 import type { RepositoryOptions } from '../git/open-repository.ts';
 import type { Repository } from '../git/repository.ts';
+import type { CodingDriver } from '../sandbox/coding-driver.ts';
 import type { Sandbox, SandboxOptions } from '../sandbox/sandbox.ts';
 
 /** The way in which a worker makes changes. No payload can set any of these options. */

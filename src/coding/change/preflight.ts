@@ -1,21 +1,21 @@
 import { realpath } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import { messageOf } from '../../core/errors.ts';
-import type { CodingDriver } from '../sandbox/coding-driver.ts';
 import type { ExecutorHost } from '../../executor/execution/host.ts';
+import { SetupError } from '../../process/setup-error.ts';
 import { openForge } from '../forge/open-forge.ts';
 import { pathspecsOf } from '../git/diff.ts';
 import { isBelow } from '../git/file-system.ts';
 import { openRepository } from '../git/open-repository.ts';
 import type { Repository } from '../git/repository.ts';
 import { sweep } from '../git/sweep.ts';
+import type { CodingDriver } from '../sandbox/coding-driver.ts';
 import { openSandbox } from '../sandbox/sandbox.ts';
-import { SetupError } from '../../process/setup-error.ts';
 import { environmentWarnings, refuseCheckoutsCode } from './environment-warnings.ts';
 import { briefReasonOf, changeEnv, reasonOf } from './flag-command.ts';
+import { tryBase } from './fresh-check.ts';
 import type { ChangeOptions, ChangeParts } from './options.ts';
 import { withPort } from './ports.ts';
-import { tryBase } from './fresh-check.ts';
 
 // A worker looks for the faults of its environment at its start, while its user is still there to read about them.
 

@@ -5,8 +5,8 @@ import type { HttpAnswer } from '../../client/link/secure-fetch.ts';
 import type { Environment } from '../../core/environment.ts';
 import { messageOf } from '../../core/errors.ts';
 import { jsonIn } from '../../core/parse-json.ts';
-import { retryAfterMsIn } from '../../network/retry-after.ts';
 import { outboundFetch } from '../../executor/outbound-fetch.ts';
+import { retryAfterMsIn } from '../../network/retry-after.ts';
 
 /** The forge has refused a request, and would refuse it again. */
 export class ForgeError extends Error {

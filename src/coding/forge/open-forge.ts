@@ -1,11 +1,11 @@
 import * as z from 'zod';
 import type { Environment } from '../../core/environment.ts';
 import { messageOf } from '../../core/errors.ts';
-import type { Repository } from '../git/repository.ts';
+import { runBounded } from '../../process/bounded-run.ts';
 import { SetupError } from '../../process/setup-error.ts';
+import type { Repository } from '../git/repository.ts';
 import { ForgeBusyError, ForgeHttp } from './forge-http.ts';
 import { Forge } from './forge.ts';
-import { hostBehind } from './ssh-alias.ts';
 
 export const forgeKinds = ['github', 'gitea'] as const;
 
@@ -90,4 +90,15 @@ export async function openForge(
     );
   log(`warning: ${error.message}`);
   return new Forge(options.kind, http, log);
+}
+
+const timeoutMs = 10_000;
+
+/** The host name that the configuration of ssh has for a host. `ssh -G` prints it, and connects nowhere (ssh(1)). */
+async function hostBehind(alias: string, { git, root }: Repository, env: Environment): Promise<string | undefined> {
+  // The order is git's.
+  const ssh = env['GIT_SSH_COMMAND'] || (await git.ask(['config', '--get', 'core.sshCommand'])) || '"${GIT_SSH:-ssh}"';
+  const command = ['sh', '-c', `${ssh} "$@"`, 'ssh', '-G', alias];
+  const { ended } = await runBounded({ command, stdin: '', env, cwd: root, timeoutMs, leftovers: 'end' });
+  return ended?.exit === 0 ? /^hostname (\w[\w.-]*)$/m.exec(ended.stdout.bytes.toString())?.[1] : undefined;
 }

@@ -1,6 +1,6 @@
 import type { Change } from '../../contract/coding/change.ts';
-import { fileBounds } from '../../state/bounds.ts';
 import type { SecretValues } from '../../process/secret-values.ts';
+import { fileBounds } from '../../state/bounds.ts';
 import type { Git } from './git.ts';
 import { hiddenTextIn, sectionsOf } from './hidden-text.ts';
 import { readablePath } from './quoted-path.ts';

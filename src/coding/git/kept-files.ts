@@ -1,8 +1,8 @@
 import { lstat, mkdir, readdir, rename } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
-import { isThere } from '../../storage/files.ts';
 import { removeFolder } from '../../process/untrusted-files.ts';
+import { isThere } from '../../storage/files.ts';
 import type { Repository } from './repository.ts';
 
 // A commit lacks the files that git ignores, and a worktree goes when its task succeeds. Such a file may be the very

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isThere } from '../../storage/files.ts';
 import { SetupError } from '../../process/setup-error.ts';
+import { isThere } from '../../storage/files.ts';
 import { RemoteDownError } from './remote.ts';
 import type { Repository } from './repository.ts';
 

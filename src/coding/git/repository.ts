@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { commitSchema } from '../../contract/source.ts';
 import { familyOf, idInFamily } from '../../contract/coding/repository.ts';
+import { commitSchema } from '../../contract/source.ts';
 import { messageOf } from '../../core/errors.ts';
 import type { TaskSource } from '../../core/source.ts';
 import { withFolderLock } from '../../process/folder-lock.ts';

@@ -1,6 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
-import { dayMs } from '../../core/dates.ts';
 import { messageOf } from '../../core/errors.ts';
+import { dayMs } from '../../core/time.ts';
 import { isThere } from '../../storage/files.ts';
 import { removeKeptBefore } from './kept-files.ts';
 import type { Repository } from './repository.ts';

@@ -1,14 +1,13 @@
 import { constants, copyFile, lstat, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { isThere } from '../../storage/files.ts';
 import { isPlainFolder, readUntrusted, removeFolder } from '../../process/untrusted-files.ts';
+import { isThere } from '../../storage/files.ts';
 import { editsBetween, type FileEdits, isAbsent, isPlainFile, objectIdOf, type TreeEntry, treeWith } from './edits.ts';
 import { hasSpelling } from './file-system.ts';
 import type { Confine, Git } from './git.ts';
 import { filesWrittenAfter } from './kept-files.ts';
 import { ownGitFolderOf } from './own-git-folder.ts';
-import { isPlaceholder } from './placeholders.ts';
 import { readablePath, unquoted } from './quoted-path.ts';
 import type { Repository } from './repository.ts';
 
@@ -294,3 +293,13 @@ async function addPaths(git: Git, paths: readonly string[]): Promise<void> {
 
 /** The paths in the lines of a raw diff that now are submodules, or repositories of their own. */
 export const submodulesIn = (lines: readonly string[]): string[] => lines.flatMap((line) => /^:\d+ 160000 .*?\t(.*)/.exec(line)?.[1] ?? []);
+
+/**
+ * Whether a new file only marks a mount of a tool's own sandbox. Claude Code guards names such as `.bashrc` so, and
+ * removes the files after each command, unless it is killed. bubblewrap makes them empty and read-only.
+ */
+async function isPlaceholder(name: string, path: string | Buffer): Promise<boolean> {
+  if (!/(^|\/)\./.test(name)) return false;
+  const found = await lstat(path).catch(() => undefined);
+  return found !== undefined && found.isFile() && found.size === 0 && (found.mode & 0o222) === 0;
+}

@@ -4,9 +4,9 @@ import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { jsonIn } from '../../core/parse-json.ts';
-import { readIfThere } from '../../storage/files.ts';
 import { ProcessFamily } from '../../process/process-family.ts';
 import { listProcesses, startOf, stillRuns } from '../../process/process-list.ts';
+import { readIfThere } from '../../storage/files.ts';
 
 const processSchema = z.object({ pid: z.int().min(1), start: z.string().optional() });
 const lockSchema = z.object({

@@ -1,8 +1,8 @@
 import { asWork } from '../../client/worker/handler-call.ts';
 import type { ReadyItem } from '../../contract/coding/landing.ts';
 import { isSamePlace } from '../../contract/coding/repository.ts';
-import { commitMessage, inertMessage } from '../change/messages.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
+import { commitMessage, inertMessage } from '../change/messages.ts';
 import type { Repository } from '../git/repository.ts';
 import type { LandableChange } from './candidate.ts';
 import type { LandingLink } from './landing-link.ts';

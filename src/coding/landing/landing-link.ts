@@ -15,8 +15,8 @@ import { type ChangeAnswer, changeAnswer } from '../../contract/coding/reviews.t
 import { renderTemplate } from '../../contract/template.ts';
 import { messageOf } from '../../core/errors.ts';
 import { landingLimits } from '../../core/landing.ts';
-import { maxReviewLength } from '../../state/bounds.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
+import { maxReviewLength } from '../../state/bounds.ts';
 
 /** The calls of a landing's holder to the cluster. */
 export class LandingLink {

@@ -5,9 +5,9 @@ import { briefReasonOf } from '../change/flag-command.ts';
 import { changedPaths, someOf } from '../git/diff.ts';
 import { GitError } from '../git/git.ts';
 import { branchRef } from '../git/refs.ts';
-import { undoneText } from './note-reconciler.ts';
 import { candidateOn } from './candidate.ts';
 import type { AdmittedChange } from './gate.ts';
+import { undoneText } from './note-reconciler.ts';
 import { repeatedCheck } from './repeated-check.ts';
 import type { LandingRun, LandingWay, PassEnd } from './way.ts';
 

@@ -1,8 +1,8 @@
 import type * as z from 'zod';
 import { failedWith } from '../../client/answers.ts';
 import { fateAnswer, type PruneOrder } from '../../contract/coding/landing.ts';
-import { isThere } from '../../storage/files.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
+import { isThere } from '../../storage/files.ts';
 import { branchRef, saveRef } from '../git/refs.ts';
 import type { Repository } from '../git/repository.ts';
 import { Worktree } from '../git/worktree.ts';

@@ -1,7 +1,7 @@
-import { briefReasonOf } from '../change/flag-command.ts';
-import type { ChangeParts } from '../change/options.ts';
-import { runFreshCheck, type CheckOutcome, undisturbed } from '../change/fresh-check.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
+import { briefReasonOf } from '../change/flag-command.ts';
+import { runFreshCheck, type CheckOutcome, undisturbed } from '../change/fresh-check.ts';
+import type { ChangeParts } from '../change/options.ts';
 
 /** `flake` is the failure of a check that has passed when it was repeated. */
 export type RepeatedCheck = CheckOutcome & { readonly flake?: string | undefined };

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { type Change, changeFiles, revisionSchema } from '../../contract/coding/change.ts';
 import type { ChangeAnswer } from '../../contract/coding/reviews.ts';
+import { temporaryPrefix } from '../../process/temporary-files.ts';
 import { lacksCommit } from '../change/messages.ts';
 import { type Resolution, resolutionOf } from '../change/resolution.ts';
 import { isSamePatch, diffOf } from '../git/diff.ts';
@@ -11,7 +12,6 @@ import { GitError } from '../git/git.ts';
 import { hiddenTextIn, sectionsOf } from '../git/hidden-text.ts';
 import type { Repository } from '../git/repository.ts';
 import type { LandingLink } from './landing-link.ts';
-import { temporaryPrefix } from '../../process/temporary-files.ts';
 
 // Reviewers read files that the holder of a task has attached. Here those files are compared with git.
 

@@ -1,9 +1,9 @@
 import type { LandingItem, LandingOrder } from '../../contract/coding/landing.ts';
-import type { ChangeParts } from '../change/options.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
-import type { NoteReconciler } from './note-reconciler.ts';
+import type { ChangeParts } from '../change/options.ts';
 import type { LandingGate } from './gate.ts';
 import type { LandingLink } from './landing-link.ts';
+import type { NoteReconciler } from './note-reconciler.ts';
 import type { LandingTarget } from './target.ts';
 
 /** A way into the target: the merge queue, or pull requests. */

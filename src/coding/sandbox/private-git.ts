@@ -1,8 +1,8 @@
 import { cp, mkdir, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { removeFolder } from '../../process/untrusted-files.ts';
 import { isThere, readIfThere } from '../../storage/files.ts';
 import type { Repository } from '../git/repository.ts';
-import { removeFolder } from '../../process/untrusted-files.ts';
 import type { GitShare } from './git-share.ts';
 import { sharedRefs } from './shared-history.ts';
 

@@ -3,8 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
-import { isBelow } from '../git/file-system.ts';
 import { makePlainFolder } from '../../process/untrusted-files.ts';
+import { isBelow } from '../git/file-system.ts';
 import { placeLink, realPathOf } from './links.ts';
 
 // Programs look for their settings and packages in the home, and a sandboxed command has a home of its own. The paths

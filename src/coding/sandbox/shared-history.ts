@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { withFolderLock } from '../../process/folder-lock.ts';
 import { readIfThere, writeDurably } from '../../storage/files.ts';
 import type { Git } from '../git/git.ts';
 import type { Repository } from '../git/repository.ts';
-import { withFolderLock } from '../../process/folder-lock.ts';
 
 /** The refs that sandboxed commands see. */
 export const sharedRefs = ['refs/heads', 'refs/tags', 'refs/remotes', 'refs/notes'];

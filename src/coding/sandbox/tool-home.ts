@@ -2,9 +2,9 @@ import { chmod, copyFile, mkdir, readdir, readFile, realpath, stat } from 'node:
 import { homedir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import type { Environment } from '../../core/environment.ts';
+import { makePlainFolder, removeFolder } from '../../process/untrusted-files.ts';
 import { isThere } from '../../storage/files.ts';
 import { isBelow } from '../git/file-system.ts';
-import { makePlainFolder, removeFolder } from '../../process/untrusted-files.ts';
 import { linksBelow, placeLink, realPathOf } from './links.ts';
 import type { PathRule } from './policy.ts';
 import type { SignInStore } from './sign-in-relay.ts';

@@ -1,9 +1,9 @@
 import { WorkerUnavailableError } from '../../client/index.ts';
 import { BoundedMap } from '../../core/bounded-map.ts';
 import { messageOf } from '../../core/errors.ts';
+import { minimalPrompt, UnexplainedError } from '../../executor/drivers/trouble.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
 import { unavailable } from '../../executor/execution/unavailable.ts';
-import { minimalPrompt, UnexplainedError } from '../../executor/drivers/trouble.ts';
 
 /**
  * Decides whether a tool's unexplained error is the fault of its task. It runs the tool with a minimal prompt. If that

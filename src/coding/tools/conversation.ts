@@ -3,18 +3,18 @@ import * as z from 'zod';
 import { FatalTaskError, type Usage, WorkerUnavailableError } from '../../client/index.ts';
 import { messageOf } from '../../core/errors.ts';
 import { isName, namePattern } from '../../core/ids.ts';
+import { asMessage, promptOf } from '../../executor/drivers/prompt.ts';
+import type { TaskCommand } from '../../executor/drivers/task-command.ts';
+import { UnexplainedError } from '../../executor/drivers/trouble.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
 import { WorkerBrokenError } from '../../executor/execution/unavailable.ts';
 import { isSameMachine, type MachineIdentity } from '../../process/machine.ts';
 import { newestChangeMs } from '../../process/newest-change.ts';
-import type { AccountCheck } from './account-check.ts';
 import type { CodingTurn, CodingWorkspace } from '../sandbox/coding-driver.ts';
+import type { AccountCheck } from './account-check.ts';
 import { budgetError, type PresetChoice, PresetRun, type PresetRunParts } from './preset-run.ts';
 import { presets } from './presets.ts';
-import { asMessage, promptOf } from '../../executor/drivers/prompt.ts';
 import { type Counted, countedSchema, type Spent, spentSchema } from './run-cost.ts';
-import type { TaskCommand } from '../../executor/drivers/task-command.ts';
-import { UnexplainedError } from '../../executor/drivers/trouble.ts';
 
 const sessionSchema = z.object({
   /** A name never begins with `-`, so it is never a flag. */

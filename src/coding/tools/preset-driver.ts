@@ -1,6 +1,7 @@
 import { type QuorateClient, type Usage, WorkerUnavailableError } from '../../client/index.ts';
 import type { Environment } from '../../core/environment.ts';
 import { messageOf } from '../../core/errors.ts';
+import { runTaskCommand, type TaskCommand } from '../../executor/drivers/task-command.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
 import { WorkerBrokenError } from '../../executor/execution/unavailable.ts';
 import { thisMachine } from '../../process/machine.ts';
@@ -12,7 +13,6 @@ import { Conversation } from './conversation.ts';
 import type { PresetChoice } from './preset-run.ts';
 import { type PresetName, presets } from './presets.ts';
 import type { Counted } from './run-cost.ts';
-import { runTaskCommand, type TaskCommand } from '../../executor/drivers/task-command.ts';
 
 /** Runs a coding tool for each turn. The turns of a task continue one session of the tool. */
 export function presetDriver(choice: PresetChoice): CodingDriver {

@@ -1,7 +1,9 @@
 import { stripVTControlCharacters } from 'node:util';
 import { FatalTaskError, type Usage, WorkerUnavailableError } from '../../client/index.ts';
-import type { Timers } from '../../core/clock.ts';
 import type { Environment } from '../../core/environment.ts';
+import type { Timers } from '../../core/time.ts';
+import type { TaskCommand } from '../../executor/drivers/task-command.ts';
+import { type Trouble, UnexplainedError } from '../../executor/drivers/trouble.ts';
 import type { Execution } from '../../executor/execution/execution.ts';
 import { unavailable, WorkerBrokenError } from '../../executor/execution/unavailable.ts';
 import { ExitError } from '../../process/exit-error.ts';
@@ -13,8 +15,6 @@ import type { ToolPhase, ToolReport } from './preset.ts';
 import { type PresetName, presets } from './presets.ts';
 import { rounded, RunCost, type RunCostParts, type Spent } from './run-cost.ts';
 import { SessionFile } from './session-file.ts';
-import type { TaskCommand } from '../../executor/drivers/task-command.ts';
-import { type Trouble, UnexplainedError } from '../../executor/drivers/trouble.ts';
 
 export interface PresetChoice {
   readonly name: PresetName;

@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import type { Environment } from '../../core/environment.ts';
+import type { Trouble } from '../../executor/drivers/trouble.ts';
 import type { ToolNeeds } from '../sandbox/tool-home.ts';
 import type { CodingCall } from './denial.ts';
 import type { SessionFormat } from './session-file.ts';
-import type { Trouble } from '../../executor/drivers/trouble.ts';
 
 export type ToolPhase =
   | { readonly is: 'working' | 'answered' }

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { Usage } from '../../client/index.ts';
-import { maxAmount } from '../../state/bounds.ts';
 import { addUsage } from '../../executor/execution/usage-meter.ts';
+import { maxAmount } from '../../state/bounds.ts';
 import { sum, type ToolReport } from './preset.ts';
 import type { SessionFile } from './session-file.ts';
 

@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { batchStates } from '../../tasks/batches.ts';
 import { taskStates } from '../../tasks/task.ts';
+import { changeSummary } from '../coding/reviews.ts';
 import { exactCells } from '../exact-cells.ts';
 import { gapsAnswer } from '../history.ts';
-import { changeSummary } from '../coding/reviews.ts';
 import { sourceAnswer } from '../source.ts';
 import { instructionFields } from './instructions.ts';
 import { answerParts } from './parts.ts';

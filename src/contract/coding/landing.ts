@@ -2,9 +2,9 @@ import * as z from 'zod';
 import { landingLimits } from '../../core/landing.ts';
 import { maxNameLength, maxReviewLength } from '../../state/bounds.ts';
 import { answerParts } from '../answers/parts.ts';
-import { answeredSchema, type Change, changeSchema, returnCauses, slugSchema } from './change.ts';
-import { commitSchema } from '../source.ts';
 import { requestParts } from '../requests/parts.ts';
+import { commitSchema } from '../source.ts';
+import { answeredSchema, type Change, changeSchema, returnCauses, slugSchema } from './change.ts';
 
 const { text, count, named } = answerParts;
 

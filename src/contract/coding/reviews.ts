@@ -2,8 +2,8 @@ import * as z from 'zod';
 import { maxNameLength, maxReviewLength } from '../../state/bounds.ts';
 import { judgements } from '../../tasks/history-records.ts';
 import { answerParts } from '../answers/parts.ts';
-import { baseSchema, changeSchema } from './change.ts';
 import { commitSchema } from '../source.ts';
+import { baseSchema, changeSchema } from './change.ts';
 import { landingNoteSchema } from './landing.ts';
 
 const { text, int, count, date, gaps, named } = answerParts;

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { flawOfValues } from '../../core/agent-values.ts';
-import { dayMs } from '../../core/dates.ts';
+import { dayMs } from '../../core/time.ts';
 import {
   defaultTtlMs,
   holdMs,

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { dayMs } from '../../core/dates.ts';
+import { dayMs } from '../../core/time.ts';
 import { scopes } from '../../state/tokens.ts';
 
 /** The purpose of a machine. Only a `node` stores the cluster's data. */

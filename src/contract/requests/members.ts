@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { dayMs } from '../../core/dates.ts';
+import { dayMs } from '../../core/time.ts';
 import { maxKeyLength } from '../../state/bounds.ts';
 import { httpUrl } from '../url.ts';
 import { certificateField } from './decisions.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { sessionPrefix } from '../../core/session-keys.ts';
+import { sessionPrefix } from '../../core/reserved-names.ts';
 import { isReachableKey, maxKeyLength } from '../../state/bounds.ts';
 import { keyTtl, touchCondition } from './keys.ts';
 import { requestParts } from './parts.ts';

@@ -1,9 +1,7 @@
 import * as z from 'zod';
-import { baggagePattern, maxBaggageLength } from '../../core/baggage.ts';
-import { isTracestate, maxTracestateLength } from '../../core/tracestate.ts';
 import { taskId } from '../../core/ids.ts';
 import { maxPromptLength, maxSchemaLength } from '../../core/instructions.ts';
-import { traceparentForm } from '../../core/traceparent.ts';
+import { baggagePattern, isTracestate, maxBaggageLength, maxTracestateLength, traceparentForm } from '../../core/trace-headers.ts';
 import {
   attemptTimeoutMs,
   leaseMs,
@@ -26,8 +24,8 @@ import {
   unitPattern,
 } from '../../state/bounds.ts';
 import { hasKeyIfInOrder, inOrderRule } from '../../state/input-rules.ts';
-import { maxUnits } from '../../tasks/limits.ts';
 import { areDistinct } from '../../state/work-fields.ts';
+import { maxUnits } from '../../tasks/limits.ts';
 import { restScopes } from '../../tasks/resting.ts';
 import type { ClientOption } from '../../tasks/task-options.ts';
 import { taskStates } from '../../tasks/task.ts';

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { dayMs } from '../../core/dates.ts';
+import { dayMs } from '../../core/time.ts';
 import { requestParts } from './parts.ts';
 
 const { duration, maxWaitMs, viewed, limit } = requestParts;

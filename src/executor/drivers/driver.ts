@@ -1,6 +1,6 @@
 import type { Environment } from '../../core/environment.ts';
-import type { Execution } from '../execution/execution.ts';
 import type { SubprocessOptions } from '../../process/subprocess.ts';
+import type { Execution } from '../execution/execution.ts';
 
 /** The part of an executor that does a task's work: a command, a coding tool or a model. It serves all tasks. */
 export interface Driver {

@@ -1,7 +1,7 @@
 import { plainTextOf } from '../../contract/prompt.ts';
+import { type Exit, ExitError } from '../../process/exit-error.ts';
 import type { Format } from '../execution/result.ts';
 import { unavailable } from '../execution/unavailable.ts';
-import { type Exit, ExitError } from '../../process/exit-error.ts';
 import type { Driver } from './driver.ts';
 import { formatRuleOf, paragraphsOf, questionOf } from './prompt.ts';
 import { runTaskCommand, type TaskCommand } from './task-command.ts';

@@ -1,8 +1,8 @@
-import type { Timers } from '../../core/clock.ts';
 import { stallNote } from '../../core/stalls.ts';
-import type { Execution } from '../execution/execution.ts';
+import type { Timers } from '../../core/time.ts';
 import { newestChangeMs } from '../../process/newest-change.ts';
 import { timeLimits } from '../../process/time-limits.ts';
+import type { Execution } from '../execution/execution.ts';
 
 /** The time after which the cluster is told of a stall. */
 const toldAfterMs = 20 * 60_000;

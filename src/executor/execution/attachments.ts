@@ -4,11 +4,11 @@ import { basename, dirname, join } from 'node:path';
 import { FatalTaskError, type TaskContext } from '../../client/index.ts';
 import { messageOf, QuorateError } from '../../core/errors.ts';
 import { isTemporary } from '../../core/retry.ts';
-import { fileBounds } from '../../state/bounds.ts';
-import { refusalOfFile } from '../../state/file-rules.ts';
 import { leakText } from '../../process/secret-values.ts';
 import { keptPath, temporaryPath } from '../../process/temporary-files.ts';
 import { readUntrusted, removeFolder } from '../../process/untrusted-files.ts';
+import { fileBounds } from '../../state/bounds.ts';
+import { refusalOfFile } from '../../state/file-rules.ts';
 import type { ExecutorHost } from './host.ts';
 
 interface Attacher {

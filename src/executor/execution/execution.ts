@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type TaskContext, type TaskHandler, type WorkerTask, WorkerUnavailableError } from '../../client/index.ts';
 import { keepAllOutput } from '../../client/worker/handler-call.ts';
-import { anySignal } from '../../core/any-signal.ts';
+import { anySignal } from '../../core/abort-signals.ts';
 import type { Environment } from '../../core/environment.ts';
 import { messageOf } from '../../core/errors.ts';
 import { ExitError } from '../../process/exit-error.ts';

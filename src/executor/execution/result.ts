@@ -4,9 +4,9 @@ import { hostname } from 'node:os';
 import { FatalTaskError } from '../../client/index.ts';
 import { messageOf } from '../../core/errors.ts';
 import { parseJson } from '../../core/parse-json.ts';
-import { maxResultLength } from '../../state/bounds.ts';
 import type { Printed } from '../../process/subprocess.ts';
 import { keptPath } from '../../process/temporary-files.ts';
+import { maxResultLength } from '../../state/bounds.ts';
 
 export const resultKinds = ['all', 'tail'] as const;
 export const formats = ['text', 'json'] as const;

@@ -5,11 +5,11 @@ import { holdRun, stepNotesOf } from '../../client/worker/handler-call.ts';
 import { messageOf } from '../../core/errors.ts';
 import { landingType } from '../../core/landing.ts';
 import { withdrawalOf } from '../../core/steps.ts';
+import { leakText, type SecretValues } from '../../process/secret-values.ts';
 import { scheduleOfTask } from '../../state/schedules.ts';
 import type { Checkpoint } from '../execution/checkpoint.ts';
 import { reportable } from '../execution/execution.ts';
 import type { UsageMeter } from '../execution/usage-meter.ts';
-import { leakText, type SecretValues } from '../../process/secret-values.ts';
 import type { BackgroundSteps } from './background-steps.ts';
 import {
   type ChildBody,

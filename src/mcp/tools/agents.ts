@@ -7,7 +7,7 @@ import { failure, QuorateError } from '../../core/errors.ts';
 import { isName, namePattern } from '../../core/ids.ts';
 import { instructionCapabilities } from '../../core/instructions.ts';
 import { stepsCapability } from '../../core/steps.ts';
-import { counted } from '../../core/words.ts';
+import { counted } from '../../core/text.ts';
 import { type Asker, hasCode, unless } from '../cluster.ts';
 import { agentPath, heldView, holdingsOf, type Me, workPath } from '../standing.ts';
 import { maxToolIds, type McpRegistration, mcpTool, type ToolCall, toolFields } from '../tool.ts';

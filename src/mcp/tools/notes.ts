@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { keyAnswer, writtenKeyAnswer } from '../../contract/answers/keys.ts';
 import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { QuorateError } from '../../core/errors.ts';
-import { counted } from '../../core/words.ts';
+import { counted } from '../../core/text.ts';
 import { type Asker, hasCode, segment, unless } from '../cluster.ts';
 import { mcpTool, toolFields } from '../tool.ts';
 

@@ -4,7 +4,7 @@ import { statsAnswer } from '../../contract/history-stats.ts';
 import { endAnswer, endsAnswer, erasedAnswer } from '../../contract/history.ts';
 import { lenient, pickFields } from '../../contract/lenient.ts';
 import { summedStats } from '../../contract/stats-sums.ts';
-import { counted } from '../../core/words.ts';
+import { counted } from '../../core/text.ts';
 import { type Asker, type McpRequest, segment } from '../cluster.ts';
 import { mcpTool, type ToolOutcome, toolFields } from '../tool.ts';
 

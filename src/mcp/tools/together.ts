@@ -4,7 +4,7 @@ import { reservationAnswer, reservedAnswer } from '../../contract/answers/reserv
 import { taskChangeAnswer } from '../../contract/answers/tasks.ts';
 import { pickFields } from '../../contract/lenient.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
-import { counted } from '../../core/words.ts';
+import { counted } from '../../core/text.ts';
 import { segment, unless } from '../cluster.ts';
 import { agentPath, workPath } from '../standing.ts';
 import { mcpTool, toolFields } from '../tool.ts';

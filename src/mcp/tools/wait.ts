@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { counted } from '../../core/words.ts';
+import { counted } from '../../core/text.ts';
 import { hasCode, rest } from '../cluster.ts';
 import { unreadOf } from '../inbox.ts';
 import { holdingsOf } from '../standing.ts';

@@ -4,7 +4,7 @@ import { pageWith, pickFields } from '../../contract/lenient.ts';
 import { rerunOf } from '../../contract/rerun.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
-import { counted } from '../../core/words.ts';
+import { counted } from '../../core/text.ts';
 import { type Asker, hasCode } from '../cluster.ts';
 import { type AgentStanding, workPath } from '../standing.ts';
 import { mcpTool, type ToolCall, toolFields } from '../tool.ts';

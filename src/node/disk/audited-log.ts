@@ -1,17 +1,17 @@
 import { decodeCertificate } from '../../byzantine/certificates/certificate.ts';
+import { endOfVote } from '../../byzantine/certificates/guard.ts';
 import { decodeConfiguration } from '../../byzantine/encoding/encoding.ts';
 import { nodeHashes } from '../../crypto/node.ts';
 import { decodeConfigurationChange } from '../../raft/configuration-change.ts';
 import type { Entry } from '../../raft/messages.ts';
-import { nodeKeys } from '../../replica/audit/log-head.ts';
 import type { ChainHead } from '../../replica/audit/log-chain.ts';
+import { nodeKeys } from '../../replica/audit/log-head.ts';
 import { TrailCheck } from '../../replica/audit/trail.ts';
 import { auditedOf, commandsIn, isLeadersCommand, type SessionCommand, type SingleCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { newestVersion } from '../../state/versions.ts';
 import { decodeEntry } from '../../wire/commands.ts';
-import { endOfVote } from '../../byzantine/certificates/guard.ts';
 import { decodeGuarded } from '../../wire/guarded.ts';
 
 /** Checks a log outside its cluster. The key is no member's: it signs nothing. */

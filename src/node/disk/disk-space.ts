@@ -1,10 +1,10 @@
 import { getHeapSpaceStatistics } from 'node:v8';
-import type { Clock } from '../../core/clock.ts';
-import { systemClock } from '../../core/system-time.ts';
 import type { Logger } from '../../core/logger.ts';
-import { countDamagedStores, freeBytes, keepReserve } from '../../storage/node-store.ts';
-import type { ClusterState } from '../../state/state.ts';
+import { systemClock } from '../../core/system-time.ts';
+import type { Clock } from '../../core/time.ts';
 import { bytesOfState } from '../../state/state-bytes.ts';
+import type { ClusterState } from '../../state/state.ts';
+import { countDamagedStores, freeBytes, keepReserve } from '../../storage/node-store.ts';
 import { oldHeapLimit } from './heap-limit.ts';
 import { type HeapStatus, ResourceMonitor, type ResourceMonitorParts } from './resource-monitor.ts';
 

@@ -4,18 +4,22 @@ import { assert } from '../../core/assert.ts';
 import type { NodeId, Term } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { Entry } from '../../raft/messages.ts';
-import { openNodeStore, openToRead } from '../../storage/node-store.ts';
-import { damaged, StorageError } from '../../storage/storage-error.ts';
+import type { CertificateGuard } from '../../replica/guarded/certificate-guard.ts';
 import { Flaw } from '../../state/field.ts';
+import { ClusterState } from '../../state/state.ts';
 import { upgradeThis } from '../../state/versions.ts';
-import type { ClusterState } from '../../state/state.ts';
+import { readReadable } from '../../storage/files.ts';
+import { snapshotsDirectory } from '../../storage/level-engine.ts';
+import { openNodeStore, openToRead } from '../../storage/node-store.ts';
+import { chunkHeaderBytes, decodeChunk } from '../../storage/records.ts';
+import { damaged, StorageError } from '../../storage/storage-error.ts';
+import { filesOf } from '../../storage/store-copy.ts';
 import type { HistoryRecord } from '../../tasks/history-records.ts';
 import { decodeEntry } from '../../wire/commands.ts';
+import { chunkLength, decodeSnapshot } from '../../wire/snapshot.ts';
+import { foundingConfiguration, type Genesis, guardOf } from '../members/genesis.ts';
 import { importHistory } from './founding-history.ts';
 import { type SavedState, writeFounding } from './founding-writes.ts';
-import { foundingConfiguration, type Genesis, guardOf } from '../members/genesis.ts';
-import type { CertificateGuard } from '../../replica/guarded/certificate-guard.ts';
-import { looseSnapshot } from './loose-snapshot.ts';
 import { loadState } from './snapshot-reading.ts';
 
 /** The whole content of a stopped node. */
@@ -151,3 +155,34 @@ function applyEntry(state: ClusterState, entry: Entry, guard: CertificateGuard, 
 }
 
 const lossNumber = (): number => randomInt(1, 2 ** 47);
+
+/**
+ * The latest state in the snapshot files of a store, read without its database. A snapshot holds only committed writes,
+ * each chunk has a checksum, and the last record shows that none is missing.
+ */
+async function looseSnapshot(directory: string): Promise<ClusterState | undefined> {
+  let latest: ClusterState | undefined;
+  for (const name of await filesOf(directory, snapshotsDirectory)) {
+    const state = stateIn(await readReadable(join(directory, name)));
+    if (state !== undefined && state.index > (latest?.index ?? 0)) latest = state;
+  }
+  return latest;
+}
+
+/** Undefined if the file is damaged or unfinished. */
+function stateIn(file: Uint8Array): ClusterState | undefined {
+  const state = ClusterState.restoring();
+  try {
+    for (let chunk = 0, at = 0; at < file.length; chunk++) {
+      const length = chunkHeaderBytes + chunkLength(file.subarray(at + chunkHeaderBytes));
+      const data = decodeChunk(chunk, file.subarray(at, at + length));
+      if (data === undefined) return undefined;
+      for (const record of decodeSnapshot([data])) state.take(record);
+      at += length;
+    }
+    return state.finish();
+  } catch (error) {
+    if (error instanceof RangeError) return undefined;
+    throw error;
+  }
+}

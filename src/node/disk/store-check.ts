@@ -1,7 +1,7 @@
-import type { Clock, Timers } from '../../core/clock.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { Random } from '../../core/random.ts';
+import type { Clock, Timers } from '../../core/time.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Divergence } from '../../replica/audit/divergence.ts';
 import type { HeardPeers } from '../../replica/heard-peers.ts';

@@ -1,13 +1,13 @@
-import type { Clock } from '../../core/clock.ts';
 import { type AgentId, agentId, isName, type NodeId } from '../../core/ids.ts';
-import type { MayWrite } from '../../gossip/gossip.ts';
+import type { Clock } from '../../core/time.ts';
 import { removerOf, resolve } from '../../gossip/entry.ts';
+import type { MayWrite } from '../../gossip/gossip.ts';
 import { stampMs } from '../../gossip/hybrid-clock.ts';
 import type { HasRoom } from '../../gossip/store.ts';
 import { Budgets } from '../../intake/budgets.ts';
 import type { Agent } from '../../registry/agent.ts';
-import { decodeAgentWord, encodeAgentWord } from '../../wire/gossip.ts';
 import { heartbeatMsOf, type SignOfLife } from '../../replica/work/liveness.ts';
+import { decodeAgentWord, encodeAgentWord } from '../../wire/gossip.ts';
 import type { GossipDriver } from './driver.ts';
 
 interface AgentGossipParts {

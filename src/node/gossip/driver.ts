@@ -1,8 +1,8 @@
-import type { Clock } from '../../core/clock.ts';
-import { directMembers } from '../../core/direct-members.ts';
 import type { NodeId } from '../../core/ids.ts';
+import { directMembers } from '../../core/links.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { Random } from '../../core/random.ts';
+import type { Clock } from '../../core/time.ts';
 import type { Sealer } from '../../gossip/batch.ts';
 import type { GossipEntry, Sibling, WriterRole } from '../../gossip/entry.ts';
 import { Gossip, type MayWrite, type Moment } from '../../gossip/gossip.ts';

@@ -1,7 +1,7 @@
 import { type AgentValues, isValueName, type ValueChanges, valueLimits } from '../../core/agent-values.ts';
-import type { Clock } from '../../core/clock.ts';
 import { type Failure, failure } from '../../core/errors.ts';
 import { type AgentId, agentId, isName, type NodeId } from '../../core/ids.ts';
+import type { Clock } from '../../core/time.ts';
 import type { Dot } from '../../gossip/dot.ts';
 import { removerOf, resolve, type Sibling } from '../../gossip/entry.ts';
 import type { MayWrite } from '../../gossip/gossip.ts';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../core/clock.ts';
+import type { Clock } from '../../core/time.ts';
 import type { RejoinState } from '../../raft/rejoin-state.ts';
 import type { Roster } from './genesis.ts';
 

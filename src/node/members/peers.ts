@@ -1,7 +1,7 @@
 import type { Sign } from '../../byzantine/crypto.ts';
-import type { Timers } from '../../core/clock.ts';
 import type { NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
+import type { Timers } from '../../core/time.ts';
 import { members as membersOf } from '../../raft/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { MemberInfo } from '../../state/members.ts';

@@ -1,19 +1,17 @@
 import { retryPauseMs } from '../../core/backoff.ts';
-import { dayMs } from '../../core/dates.ts';
 import { QuorateError } from '../../core/errors.ts';
 import { taskId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import { isObject } from '../../core/object-of.ts';
-import type { Clock } from '../../core/clock.ts';
+import { type Clock, dayMs } from '../../core/time.ts';
 import type { NotifierSetup } from '../../state/notifier.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import type { NodeService } from '../service.ts';
-import { type Posting, postInTime, type Response } from '../telemetry/channel.ts';
 import { askedMs } from '../telemetry/batch-exporter.ts';
+import { type Posting, postInTime, type Response } from '../telemetry/channel.ts';
 import { HttpChannel } from '../telemetry/http-channel.ts';
-import type { WebhookSender } from '../telemetry/notifications.ts';
+import { messageIdOf, signedPosting, type WebhookSender, withoutBrackets } from '../telemetry/notifications.ts';
 import { stalledTasksOf } from '../work/stalled-tasks.ts';
-import { postingOf } from './formats.ts';
 import { stallOf } from './stalls.ts';
 import { type BatchSummary, occasionOf, summaryOfBatch, summaryOfStalls, testSummary } from './summaries.ts';
 
@@ -178,3 +176,31 @@ export class Notifier {
 }
 
 const keyOf = (batch: StoredBatch): string => `${batch.id} ${occasionOf(batch)}`;
+
+/** The request that brings a summary to its receiver. Users' text is only ever in the body, as JSON. */
+function postingOf({ kind, url, secret }: NotifierSetup, summary: BatchSummary, sender: WebhookSender): Posting & { readonly url: string } {
+  const { type, batch, occasion, ts, title, lines, data } = summary;
+  const id = messageIdOf(sender, `summary ${batch} ${occasion}`);
+  const text = [title, ...lines].join('\n');
+  switch (kind) {
+    case 'ntfy': {
+      // The server takes JSON only at its root. A repeat with the same `sequence_id` replaces the first message.
+      const root = new URL(url);
+      const path = root.pathname.split('/').filter(Boolean);
+      root.pathname = [...path.slice(0, -1), ''].join('/');
+      return {
+        url: root.href,
+        headers: {},
+        body: JSON.stringify({ topic: path.at(-1), title, message: lines.join('\n'), sequence_id: id }),
+      };
+    }
+    case 'slack': {
+      const escaped = text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+      return { url, headers: {}, body: JSON.stringify({ text: escaped, mrkdwn: false, unfurl_links: false, unfurl_media: false }) };
+    }
+    case 'webhook': {
+      const key = secret === undefined ? undefined : Buffer.from(secret, 'base64');
+      return { url, ...signedPosting({ type, id, ts, text: withoutBrackets(text), data }, key, sender) };
+    }
+  }
+}

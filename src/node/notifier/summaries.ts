@@ -1,5 +1,5 @@
 import { taskArgument } from '../../core/ids.ts';
-import { escapeUnseen } from '../../core/unseen.ts';
+import { escapeUnseen } from '../../core/text.ts';
 import type { NotifierSetup } from '../../state/notifier.ts';
 import { stateOfBatch, type StoredBatch } from '../../tasks/batches.ts';
 import { type GateReason, spanText } from '../../tasks/gates/gate.ts';

@@ -1,11 +1,11 @@
 import type { NodeId } from '../../core/ids.ts';
 import { maxIncarnation, type MemberUpdate } from '../../detector/messages.ts';
+import type { Advert } from '../../partition/advert.ts';
 import type { View } from '../../partition/classify.ts';
 import { Matrix } from '../../partition/matrix.ts';
-import type { Advert } from '../../partition/advert.ts';
-import type { PartitionFrame } from '../../wire/partition.ts';
-import { decodeAdvert, encodeAdvert, type Places, placesOf, signedAdvert } from '../../wire/adverts.ts';
 import type { NodeKeys } from '../../replica/audit/log-head.ts';
+import { decodeAdvert, encodeAdvert, type Places, placesOf, signedAdvert } from '../../wire/adverts.ts';
+import type { PartitionFrame } from '../../wire/partition.ts';
 
 /**
  * A node's incarnation in SWIM: each advert that it signs has a higher one. One start has room for three years of

@@ -1,7 +1,7 @@
-import type { Clock } from '../../core/clock.ts';
 import type { NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { Random } from '../../core/random.ts';
+import type { Clock } from '../../core/time.ts';
 import type { PartitionState } from '../../partition/partition-state.ts';
 import { members } from '../../raft/configuration.ts';
 import type { NodeKeys } from '../../replica/audit/log-head.ts';

@@ -1,7 +1,7 @@
-import type { Clock } from '../../core/clock.ts';
 import type { LogIndex, NodeId, TaskId, Term } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { Random } from '../../core/random.ts';
+import type { Clock } from '../../core/time.ts';
 import type { Dot } from '../../gossip/dot.ts';
 import type { ResyncReport } from '../../gossip/resync-tracker.ts';
 import type { StreamDigest } from '../../gossip/streams.ts';
@@ -17,8 +17,8 @@ import type { NodeKeys } from '../../replica/audit/log-head.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { isTerminal } from '../../tasks/task.ts';
-import type { Hold, Tallies } from './split-notes.ts';
 import type { encodePartitionFrame } from '../../wire/partition.ts';
+import type { Hold, Tallies } from './split-notes.ts';
 
 /** The state of the node that partition detection needs. */
 export interface PartitionView extends Tallies {

@@ -1,27 +1,27 @@
 import { byzantineQuorum } from '../../byzantine/quorum.ts';
-import { directMembers } from '../../core/direct-members.ts';
 import type { NodeId } from '../../core/ids.ts';
+import { directMembers } from '../../core/links.ts';
 import { majority } from '../../core/quorum.ts';
 import type { Detector } from '../../detector/detector.ts';
 import { fittingDetector } from '../../detector/fitting-detector.ts';
 import { adoptionHeartbeats } from '../../detector/link-detector.ts';
 import type { LinkEvidence } from '../../detector/link-watch.ts';
+import { directPace, gossipPace, hastyForMs, type Advert, type AdvertPace } from '../../partition/advert.ts';
 import { classify, type View } from '../../partition/classify.ts';
+import { DeafPeers } from '../../partition/deaf-peers.ts';
 import { emptyPart, type HealPart, type HealReport, loggedReport } from '../../partition/heal/heal-report.ts';
 import { Heal, type HealFacts } from '../../partition/heal/heal.ts';
 import type { Summary } from '../../partition/heal/summary.ts';
-import { DeafPeers } from '../../partition/deaf-peers.ts';
 import { Leaderships, type Past } from '../../partition/leaderships.ts';
 import { isStableSplit, PartitionWatch, type Standing } from '../../partition/partition-state.ts';
 import { campaignDelay, LeaderMover, mayLead } from '../../partition/placement.ts';
 import { relayFor } from '../../partition/relay.ts';
-import { directPace, gossipPace, hastyForMs, type Advert, type AdvertPace } from '../../partition/advert.ts';
 import { SplitHistory } from '../../partition/split-history.ts';
-import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame, type Relayed } from '../../wire/partition.ts';
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
+import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame, type Relayed } from '../../wire/partition.ts';
+import { incarnationOf, Adverts } from './adverts.ts';
 import { gossipPart, type PartitionOptions, type PartitionPorts, type PartitionView, summaryOf } from './partition-ports.ts';
 import { Relays } from './relays.ts';
-import { incarnationOf, Adverts } from './adverts.ts';
 import { isRequeue, SplitNotes } from './split-notes.ts';
 
 /** Asks whether a peer hears this node. The nonces of the detectors begin at 1. */

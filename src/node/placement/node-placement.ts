@@ -1,7 +1,7 @@
-import type { Clock } from '../../core/clock.ts';
 import type { NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import { permitOf } from '../../core/permit.ts';
+import type { Clock } from '../../core/time.ts';
 import { type Layout, leadsLast, rankOf } from '../../placement/layout.ts';
 import { type Contender, LeaderChoice, type LeaderMove, orderOfCandidates, type Outlook } from '../../placement/leader-choice.ts';
 import { defaultPolicy } from '../../placement/policy.ts';
@@ -9,8 +9,8 @@ import { isJoint } from '../../raft/configuration.ts';
 import { ticksPerHeartbeat } from '../../replica/replica-options.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type Genesis, layoutOf } from '../members/genesis.ts';
-import type { Partition } from '../partition/partition.ts';
 import type { Peers } from '../members/peers.ts';
+import type { Partition } from '../partition/partition.ts';
 
 /** The labels that a node's settings ask for. Without a region, a zone or a machine, the cluster's stays. */
 export type OwnLabels = {

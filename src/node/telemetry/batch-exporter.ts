@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { retryPauseMs } from '../../core/backoff.ts';
-import type { Clock } from '../../core/clock.ts';
 import type { Logger } from '../../core/logger.ts';
+import type { Clock } from '../../core/time.ts';
 import { retryAfterMsIn } from '../../network/retry-after.ts';
 import { type Channel, type Posting, postInTime, type Response } from './channel.ts';
 

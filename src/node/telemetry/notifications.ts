@@ -1,7 +1,7 @@
 import { createHmac, hash } from 'node:crypto';
 import { BoundedMap } from '../../core/bounded-map.ts';
-import type { Clock } from '../../core/clock.ts';
 import type { TaskId } from '../../core/ids.ts';
+import type { Clock } from '../../core/time.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { EventGap, NodeEvent } from '../../replica/event-log.ts';
 import type { ClusterState } from '../../state/state.ts';
@@ -10,8 +10,8 @@ import { isDecidedBy } from '../../tasks/graph.ts';
 import { isWaiting, type Task } from '../../tasks/task.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
 import { hasFailed, waitingAtBatch, waitingAtPayer, waitingAtQueue, waitingAtTask, type WaitingItem } from '../work/waiting.ts';
-import type { Posting } from './channel.ts';
 import type { Receiver } from './batch-exporter.ts';
+import type { Posting } from './channel.ts';
 import { HttpChannel } from './http-channel.ts';
 import type { TaskChange } from './task-spans.ts';
 

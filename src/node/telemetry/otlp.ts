@@ -1,5 +1,5 @@
-import { GrpcChannel } from './grpc-channel.ts';
 import type { Receiver } from './batch-exporter.ts';
+import { GrpcChannel } from './grpc-channel.ts';
 import { HttpChannel } from './http-channel.ts';
 import { otlpJson } from './otlp-json.ts';
 import { otlpProtobuf } from './otlp-protobuf.ts';

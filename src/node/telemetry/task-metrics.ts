@@ -4,8 +4,8 @@ import { Durations } from '../../tasks/figures.ts';
 import { dueTsOf } from '../../tasks/task.ts';
 import type { QueueStats } from '../work/queue-stats.ts';
 import { maxLookedTasks } from '../work/waiting.ts';
-import { bucketsOf, family, type Sample } from './work-metrics.ts';
 import { attemptOutcomeOf, attemptOutcomes, type TaskChange } from './task-spans.ts';
+import { bucketsOf, family, type Sample } from './work-metrics.ts';
 
 // Limits of the types and the units that have a label of their own. Submitters and agents choose both freely.
 const maxTypes = 100;

@@ -1,4 +1,4 @@
-import { baggageOf } from '../../core/baggage.ts';
+import { baggageOf } from '../../core/trace-headers.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { indexOfFence, type Task } from '../../tasks/task.ts';
 import { textHash } from '../../tasks/text-hash.ts';

@@ -1,13 +1,12 @@
 import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
-import type { Clock } from '../../core/clock.ts';
 import type { Logger } from '../../core/logger.ts';
+import type { Clock } from '../../core/time.ts';
 import type { NodeEvent } from '../../replica/event-log.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { HandedTask } from '../../replica/work/claims.ts';
 import type { VoteView } from '../../voting/vote-views.ts';
 import type { Voting } from '../../voting/voting.ts';
 import type { QueueStats } from '../work/queue-stats.ts';
-import { family } from './work-metrics.ts';
 import { BatchExporter, type BatchExporterCounts, type BatchExporterPorts } from './batch-exporter.ts';
 import { type Notice, Notifications, type NotifySettings, webhookOf } from './notifications.ts';
 import { collectorOf, type OtlpSettings } from './otlp.ts';
@@ -15,6 +14,7 @@ import type { SpanSource } from './spans.ts';
 import { TaskMetrics } from './task-metrics.ts';
 import { traceparentOf } from './trace-context.ts';
 import { type Sampling, Traces } from './traces.ts';
+import { family } from './work-metrics.ts';
 
 export interface TelemetrySettings {
   /** Undefined: no traces are made. */

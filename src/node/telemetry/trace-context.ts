@@ -1,4 +1,4 @@
-import { validTraceparent } from '../../core/traceparent.ts';
+import { validTraceparent } from '../../core/trace-headers.ts';
 import type { Task } from '../../tasks/task.ts';
 import { textHash } from '../../tasks/text-hash.ts';
 import type { SpanName } from './spans.ts';

@@ -1,7 +1,7 @@
-import type { Clock } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import type { LogIndex } from '../../core/ids.ts';
 import { permitKey, permitOf } from '../../core/permit.ts';
+import type { Clock } from '../../core/time.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Command } from '../../state/commands.ts';
 import { Vitals } from './vitals.ts';

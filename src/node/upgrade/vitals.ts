@@ -1,7 +1,7 @@
-import type { Clock } from '../../core/clock.ts';
 import type { Answer, FailureCode } from '../../core/errors.ts';
 import type { LogIndex, Term } from '../../core/ids.ts';
 import { latencyBucketOf, latencyBuckets } from '../../core/latency-buckets.ts';
+import type { Clock } from '../../core/time.ts';
 import { isVoter } from '../../raft/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
 

@@ -2,7 +2,7 @@ import { endOfVote } from '../../byzantine/certificates/guard.ts';
 import { decodeSignedProposal, encodeSignedProposal } from '../../byzantine/encoding/encoding.ts';
 import type { ProposalId, SignedProposal } from '../../byzantine/proposal.ts';
 import { byzantineQuorum, faultTolerance } from '../../byzantine/quorum.ts';
-import type { Clock } from '../../core/clock.ts';
+import type { Clock } from '../../core/time.ts';
 import { nodeHashes } from '../../crypto/node.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Command } from '../../state/commands.ts';

@@ -1,4 +1,4 @@
-import type { Clock, Timers } from '../../core/clock.ts';
+import type { Clock, Timers } from '../../core/time.ts';
 import type { Voting } from '../../voting/voting.ts';
 import type { Interruption } from '../service.ts';
 import { waitUntil } from '../waits.ts';

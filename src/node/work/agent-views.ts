@@ -1,9 +1,9 @@
 import type { AgentId } from '../../core/ids.ts';
-import { searchFor } from '../../core/search.ts';
+import { searchFor } from '../../core/text.ts';
 import type { Agent } from '../../registry/agent.ts';
+import type { Replica } from '../../replica/replica.ts';
 import type { PublishedValues } from '../gossip/published-values.ts';
 import type { Peers } from '../members/peers.ts';
-import type { Replica } from '../../replica/replica.ts';
 import type { AgentFilter, AgentView, Page } from '../service.ts';
 
 interface Parts {

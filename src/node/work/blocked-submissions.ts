@@ -1,5 +1,5 @@
-import type { Clock, Timers } from '../../core/clock.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
+import type { Clock, Timers } from '../../core/time.ts';
 import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import { lackInQueue } from '../../state/admission.ts';
 import type { ClusterState } from '../../state/state.ts';

@@ -1,9 +1,9 @@
 import { BoundedMap } from '../../core/bounded-map.ts';
-import { noBroadcastsCapability } from '../../core/broadcast.ts';
-import type { Clock } from '../../core/clock.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
 import { checkJsonDepth } from '../../core/json-text.ts';
+import { noBroadcastsCapability } from '../../core/reserved-names.ts';
+import type { Clock } from '../../core/time.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
 import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import type { ClusterState } from '../../state/state.ts';

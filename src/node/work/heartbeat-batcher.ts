@@ -1,6 +1,6 @@
 import { BoundedMap } from '../../core/bounded-map.ts';
-import type { Clock, Timers } from '../../core/clock.ts';
 import type { AgentId } from '../../core/ids.ts';
+import type { Clock, Timers } from '../../core/time.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { Task } from '../../tasks/task.ts';
 

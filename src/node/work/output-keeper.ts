@@ -1,6 +1,6 @@
 import { AgingMap } from '../../core/aging-map.ts';
-import type { Clock } from '../../core/clock.ts';
 import type { TaskId } from '../../core/ids.ts';
+import type { Clock } from '../../core/time.ts';
 import { TokenBucket } from '../../core/token-bucket.ts';
 import { maxOutputBytes, maxOutputHeadBytes } from '../../state/bounds.ts';
 import type { CommandOf } from '../../state/commands.ts';

@@ -1,6 +1,6 @@
-import type { Clock, Timers } from '../../core/clock.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { NodeId } from '../../core/ids.ts';
+import type { Clock, Timers } from '../../core/time.ts';
 import { Budgets } from '../../intake/budgets.ts';
 import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import { maxOutputBytes } from '../../state/bounds.ts';

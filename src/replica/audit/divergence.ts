@@ -5,10 +5,10 @@ import { members } from '../../raft/configuration.ts';
 import type { Entry } from '../../raft/messages.ts';
 import { type AuditedState, maxHeads, type SignedHead } from '../../wire/frames.ts';
 import type { Context } from '../context.ts';
-import { StateAudit } from './state-audit.ts';
 import { type ChainHead, genesisChain, LogChain } from './log-chain.ts';
 import { type HeadEquivocation, SignedHeads, isSigned, signHead } from './log-head.ts';
 import { type Outlier, PeerLogs } from './peer-logs.ts';
+import { StateAudit } from './state-audit.ts';
 import { KeptEntries, type Trail } from './trail.ts';
 
 /** A node's report on its own log and its peers' logs. Chains are hexadecimal. */

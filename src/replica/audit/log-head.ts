@@ -1,7 +1,7 @@
-import { BoundedMap } from '../../core/bounded-map.ts';
-import { ByteWriter, label } from '../../byzantine/encoding/bytes.ts';
 import type { Hashes, Sign } from '../../byzantine/crypto.ts';
+import { ByteWriter, label } from '../../byzantine/encoding/bytes.ts';
 import { publicKeyOf } from '../../byzantine/encoding/peer-id.ts';
+import { BoundedMap } from '../../core/bounded-map.ts';
 import { equalBytes } from '../../core/bytes.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { nodeHashes, signingKey, verifySignature } from '../../crypto/node.ts';

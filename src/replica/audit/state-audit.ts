@@ -1,12 +1,12 @@
-import { dayMs } from '../../core/dates.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { roundKey, upgradedIn } from '../../core/permit.ts';
 import { majority } from '../../core/quorum.ts';
+import { dayMs } from '../../core/time.ts';
 import { members } from '../../raft/configuration.ts';
+import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
+import type { FrozenState } from '../../state/snapshot/snapshot.ts';
 import { type ClusterState, StateHash } from '../../state/state.ts';
 import { newestVersion } from '../../state/versions.ts';
-import type { FrozenState } from '../../state/snapshot/snapshot.ts';
-import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 import type { AuditedState } from '../../wire/frames.ts';
 import type { Context } from '../context.ts';
 

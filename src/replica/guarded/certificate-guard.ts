@@ -1,3 +1,4 @@
+import type { Certificate, Trust } from '../../byzantine/certificates/certificate.ts';
 import {
   type EpochLink,
   type EpochRules,
@@ -10,17 +11,16 @@ import {
   sameMembersAfter,
   successionAction,
 } from '../../byzantine/certificates/epoch-chain.ts';
-import { encodeConfiguration, decodeConfiguration } from '../../byzantine/encoding/encoding.ts';
-import type { EpochConfiguration } from '../../byzantine/epoch.ts';
-import type { Certificate, Trust } from '../../byzantine/certificates/certificate.ts';
 import { checkGuard, endOfVote, type GuardedAction, guardFlawText, payloadDigest } from '../../byzantine/certificates/guard.ts';
 import type { Hashes } from '../../byzantine/crypto.ts';
+import { encodeConfiguration, decodeConfiguration } from '../../byzantine/encoding/encoding.ts';
+import type { EpochConfiguration } from '../../byzantine/epoch.ts';
 import { defined } from '../../core/assert.ts';
 import { equalBytes } from '../../core/bytes.ts';
 import { failure, type Failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
-import { changeConfiguration } from '../../raft/configuration.ts';
 import { type ConfigurationChange, decodeConfigurationChange, leaveJoint } from '../../raft/configuration-change.ts';
+import { changeConfiguration } from '../../raft/configuration.ts';
 import type { AppendEntries, Configuration, Entry } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { GuardedCommand, VoteEnd } from '../../state/enact.ts';

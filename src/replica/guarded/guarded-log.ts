@@ -1,17 +1,17 @@
 import { emptyBytes } from '../../core/bytes.ts';
+import { failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import type { Logger } from '../../core/logger.ts';
 import { versionWith } from '../../core/state-rules.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Configuration, Entry } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
-import { decodeRejoin } from '../../raft/rejoin.ts';
 import { isCertainLoss } from '../../raft/rejoin-state.ts';
+import { decodeRejoin } from '../../raft/rejoin.ts';
 import type { CommandResult } from '../../state/results.ts';
+import type { ClusterState } from '../../state/state.ts';
 import type { MemberStep, StateEvent } from '../../tasks/events.ts';
 import type { HistoryRecord } from '../../tasks/history-records.ts';
-import type { ClusterState } from '../../state/state.ts';
-import { failure } from '../../core/errors.ts';
 import type { ReplicaPorts } from '../replica-options.ts';
 import type { CertificateGuard } from './certificate-guard.ts';
 

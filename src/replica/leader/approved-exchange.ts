@@ -1,8 +1,8 @@
 import type { NodeId } from '../../core/ids.ts';
 import { prices } from '../../intake/budgets.ts';
 import type { Exchange } from '../../placement/finding.ts';
-import { isJoint, members } from '../../raft/configuration.ts';
 import type { ConfigurationChange } from '../../raft/configuration-change.ts';
+import { isJoint, members } from '../../raft/configuration.ts';
 import type { Context } from '../context.ts';
 import { exchangeOf } from './changes.ts';
 

@@ -1,9 +1,9 @@
-import { empty } from '../../core/empty.ts';
+import { empty } from '../../core/collections.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { permitOf } from '../../core/permit.ts';
 import { approves, isClean, type MemberView, type Observed, plan, type LeaderView } from '../../placement/autopilot.ts';
-import { defaultPolicy } from '../../placement/policy.ts';
 import { type Exchange, stateOf, type Finding } from '../../placement/finding.ts';
+import { defaultPolicy } from '../../placement/policy.ts';
 import { isJoint, members } from '../../raft/configuration.ts';
 import { floorVersion } from '../../state/versions.ts';
 import type { AutopilotReport } from '../../wire/autopilot.ts';

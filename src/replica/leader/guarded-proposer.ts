@@ -3,8 +3,8 @@ import { checkGuard, guardFlawText } from '../../byzantine/certificates/guard.ts
 import { type Failure, failure } from '../../core/errors.ts';
 import type { LogIndex } from '../../core/ids.ts';
 import type { CommandResult } from '../../state/results.ts';
-import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import { encodeGuarded } from '../../wire/guarded.ts';
+import type { QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import type { CommandPipeline } from '../requests/command-pipeline.ts';

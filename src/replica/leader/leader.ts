@@ -1,6 +1,6 @@
+import type { Sizes } from '../../core/collections.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { nonceOf } from '../../core/random.ts';
-import type { Sizes } from '../../core/sizes.ts';
 import { priceOfCertificate, prices } from '../../intake/budgets.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Command } from '../../state/commands.ts';
@@ -13,25 +13,25 @@ import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import { shortageLevels } from '../disk-room.ts';
+import type { ReplicaPorts } from '../replica-options.ts';
 import type { CommandPipeline } from '../requests/command-pipeline.ts';
 import { isChanging, type LeaderQuestions } from '../requests/leader-questions.ts';
 import type { Reads } from '../requests/reads.ts';
+import { refusalBelowFloor, refusalOfSender } from '../senders.ts';
 import type { SnapshotKeeper } from '../snapshots/snapshots.ts';
+import { type DispatchParts, Dispatch } from '../work/dispatch.ts';
 import type { Propose, Proposed } from '../work/ports.ts';
 import type { TaskProgress } from '../work/task-progress.ts';
-import { Alarm } from './alarm.ts';
 import { Autopilot } from './autopilot.ts';
 import { isInForce } from './changes.ts';
-import { GuardedProposer } from './guarded-proposer.ts';
 import { expiringKeys, expiringTickets } from './expiring.ts';
-import { TtlTimers } from './ttl-timers.ts';
-import { type DispatchParts, Dispatch } from '../work/dispatch.ts';
+import { GuardedProposer } from './guarded-proposer.ts';
 import { Membership } from './membership.ts';
-import { ReplyCache } from './reply-cache.ts';
 import { CommitTimes, replicationOf } from './replication.ts';
-import { refusalBelowFloor, refusalOfSender } from '../senders.ts';
+import { ReplyCache } from './reply-cache.ts';
 import { RoleKeeper } from './role-keeper.ts';
 import { ScheduleTrigger } from './schedule-trigger.ts';
+import { TtlTimers } from './ttl-timers.ts';
 import { auditCommand, Upgrade } from './upgrade.ts';
 
 export interface LeaderParts {
@@ -424,5 +424,29 @@ export class Leader {
       this.#dispatch.onApplied(events, this.#context.applier.state, nowMs);
     } else this.#beginWork(nowMs);
     this.#answerEarly(nowMs);
+  }
+}
+
+/** One timer, which rings at the earliest of the times that were set since it last rang. */
+class Alarm {
+  readonly #ports: Pick<ReplicaPorts, 'clock' | 'after'>;
+  readonly #ring: () => void;
+  #dueMs = Infinity;
+  #cancel = (): void => {};
+
+  constructor(ports: Pick<ReplicaPorts, 'clock' | 'after'>, ring: () => void) {
+    this.#ports = ports;
+    this.#ring = ring;
+  }
+
+  set(inMs: number): void {
+    const dueMs = this.#ports.clock.monotonicMs() + inMs;
+    if (dueMs >= this.#dueMs) return;
+    this.#cancel();
+    this.#dueMs = dueMs;
+    this.#cancel = this.#ports.after(inMs, () => {
+      this.#dueMs = Infinity;
+      this.#ring();
+    });
   }
 }

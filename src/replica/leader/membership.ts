@@ -1,10 +1,10 @@
+import { byzantineQuorum } from '../../byzantine/quorum.ts';
 import { failure, type Failure, type FailureCode } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
-import { byzantineQuorum } from '../../byzantine/quorum.ts';
 import { majority } from '../../core/quorum.ts';
 import { prices } from '../../intake/budgets.ts';
-import { changeConfiguration, isJoint, isVoter, members } from '../../raft/configuration.ts';
 import { type ConfigurationChange, leaveJoint } from '../../raft/configuration-change.ts';
+import { changeConfiguration, isJoint, isVoter, members } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { MemberInfo, MemberTable } from '../../state/members.ts';
 import type { QuestionOf, Reply } from '../../wire/questions.ts';
@@ -15,7 +15,39 @@ import { refusalOfSender } from '../senders.ts';
 import type { Respond } from '../work/ports.ts';
 import { ApprovedExchange } from './approved-exchange.ts';
 import { afterLeaving, flawOfExchange, isInForce, promotionOf } from './changes.ts';
-import type { ChangeRequest, PendingChange, PendingTransfer, Probe } from './waiting-changes.ts';
+
+/**
+ * An entry that is written after a change was asked for. A voter counts only if it has saved it: one that was heard a
+ * moment ago may be frozen or have lost its disk since, and one whose disk hangs is still heard.
+ */
+interface Probe {
+  readonly index: LogIndex;
+  /** How many more maintenance runs the voters have for it. */
+  readonly maintenanceRuns: number;
+}
+
+interface ChangeRequest {
+  /** Undefined if the leader wants the change itself. */
+  readonly asker?: NodeId;
+  readonly change: ConfigurationChange;
+  readonly respond: Respond;
+  readonly probe?: Probe | undefined;
+  /** Called when the change has passed all checks, just before it enters the log. */
+  readonly onProposing?: () => void;
+}
+
+interface PendingChange {
+  /** The change as JSON, to recognise a repeat. */
+  readonly change: string;
+  readonly index: LogIndex;
+  readonly waiting: Respond[];
+}
+
+interface PendingTransfer {
+  readonly to: NodeId;
+  readonly deadlineMs: number;
+  readonly respond: Respond;
+}
 
 const voiding = 'void the approval: approve the `membership` vote that keeps the members (`quorate vote list`), or open it';
 

@@ -1,8 +1,8 @@
 import { approval, type GuardedAction } from '../../byzantine/certificates/guard.ts';
 import type { Hashes } from '../../byzantine/crypto.ts';
 import { retryPauseMs } from '../../core/backoff.ts';
-import type { Clock } from '../../core/clock.ts';
 import type { Logger } from '../../core/logger.ts';
+import type { Clock } from '../../core/time.ts';
 import type { Voting } from '../../voting/voting.ts';
 import { changeContext } from '../../wire/guarded.ts';
 

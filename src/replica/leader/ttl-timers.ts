@@ -1,6 +1,6 @@
+import type { Sizes } from '../../core/collections.ts';
 import type { Failure } from '../../core/errors.ts';
 import type { LogIndex } from '../../core/ids.ts';
-import type { Sizes } from '../../core/sizes.ts';
 import { SteadyMap } from '../../core/steady-map.ts';
 import { SortedList } from '../../registry/sorted-list.ts';
 import { maxExpiredKeys } from '../../state/bounds.ts';

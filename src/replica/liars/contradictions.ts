@@ -1,12 +1,12 @@
 import { agentId, taskId } from '../../core/ids.ts';
+import { leaseMs, maxDateTs, maxKeyLength, maxTags } from '../../state/bounds.ts';
+import { type Command, refusalOf } from '../../state/commands.ts';
+import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 import { ClusterState, type Restoring } from '../../state/state.ts';
+import { newestVersion } from '../../state/versions.ts';
 import { maxPriority, type StateLimits } from '../../tasks/limits.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import { byCreation, fenceOf, isHeld, isTerminal, maxTasksPerCommand } from '../../tasks/task.ts';
-import { leaseMs, maxDateTs, maxKeyLength, maxTags } from '../../state/bounds.ts';
-import { type Command, refusalOf } from '../../state/commands.ts';
-import { newestVersion } from '../../state/versions.ts';
-import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
 
 /** Kinds of records whose second field is a name that no other one has. */
 const named: ReadonlySet<unknown> = new Set([

@@ -1,21 +1,21 @@
 import { ByteWriter, label } from '../../byzantine/encoding/bytes.ts';
 import type { EpochConfiguration } from '../../byzantine/epoch.ts';
 import { faultTolerance } from '../../byzantine/quorum.ts';
-import { majority } from '../../core/quorum.ts';
 import type { NodeId, Term } from '../../core/ids.ts';
-import { isVoter as isVoterOf } from '../../raft/configuration.ts';
+import { majority } from '../../core/quorum.ts';
 import { decodeConfigurationChange } from '../../raft/configuration-change.ts';
+import { isVoter as isVoterOf } from '../../raft/configuration.ts';
 import { isFromLeader, type RaftMessage, type RequestVote } from '../../raft/messages.ts';
-import { saysEmpty } from '../../raft/rejoin.ts';
 import type { Raft } from '../../raft/raft.ts';
+import { saysEmpty } from '../../raft/rejoin.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import type { Election } from '../../wire/frames.ts';
 import type { NodeKeys } from '../audit/log-head.ts';
+import { type CertificateGuard, maxShown } from '../guarded/certificate-guard.ts';
 import type { LogTime } from '../log-time.ts';
 import type { ReplicaOptions, ReplicaPorts } from '../replica-options.ts';
-import { type CertificateGuard, maxShown } from '../guarded/certificate-guard.ts';
-import { HigherTermFilter } from './higher-term-filter.ts';
 import { type Candidacy, CandidateRotation } from './candidate-rotation.ts';
+import { HigherTermFilter } from './higher-term-filter.ts';
 
 export interface ElectionProofsParts
   extends Pick<ReplicaOptions, 'id' | 'clusterId' | 'guard' | 'electionTimeoutMs'>,

@@ -1,5 +1,5 @@
+import { NodeBackoff } from '../../core/backoff.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
-import { NodeBackoff } from '../../core/node-backoff.ts';
 
 /** Longest time for which one node can't end a leader's term again. */
 const longestMs = 10 * 60_000;

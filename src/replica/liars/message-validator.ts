@@ -13,9 +13,9 @@ import { laterCommandIn, timeOfEntry } from '../../wire/commands.ts';
 import type { SignedHead } from '../../wire/frames.ts';
 import { decodeGuarded } from '../../wire/guarded.ts';
 import type { Context } from '../context.ts';
-import { SnapshotValidator } from './snapshot-validator.ts';
 import type { CertificateGuard } from '../guarded/certificate-guard.ts';
 import { JumpLimit } from './jump-limit.ts';
+import { SnapshotValidator } from './snapshot-validator.ts';
 
 /**
  * An entry or snapshot that a leader must not have sent. It proves nothing to other nodes, because entries are not

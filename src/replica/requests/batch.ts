@@ -1,8 +1,8 @@
 import { maxRuleSteps } from '../../state/bounds.ts';
 import { type Command, isQuick, type SessionCommand, stepsToApply } from '../../state/commands.ts';
 import type { StepTables } from '../../state/steps.ts';
-import { maxCommandsPerEntry } from '../../wire/limits.ts';
 import { maxCompared } from '../../tasks/seating.ts';
+import { maxCommandsPerEntry } from '../../wire/limits.ts';
 import { seatsFreedBy } from '../work/freed-seats.ts';
 
 /** In a large state, a command may take a millisecond. An entry has at most 64, unless they are known to be quick. */

@@ -1,11 +1,15 @@
 import { copyBytes } from '../../core/bytes.ts';
-import { empty } from '../../core/empty.ts';
+import { empty, type Sizes } from '../../core/collections.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
+import { TransientMap } from '../../core/transient-map.ts';
+import { Budgets, prices } from '../../intake/budgets.ts';
+import { FairQueue } from '../../intake/fair-queue.ts';
+import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import { registrationLength } from '../../registry/agent.ts';
 import { type Command, commandsIn, type SessionCommand } from '../../state/commands.ts';
-import type { CommandResult } from '../../state/results.ts';
 import { Flaw } from '../../state/field.ts';
+import type { CommandResult } from '../../state/results.ts';
 import { openingOf } from '../../state/sessions.ts';
 import { Durations } from '../../tasks/figures.ts';
 import { commandChecksum, encodeEntry, encodeSessionCommand, refusalOfEncoded } from '../../wire/commands.ts';
@@ -14,18 +18,13 @@ import { maxRelayedBytes } from '../../wire/partition.ts';
 import type { Context } from '../context.ts';
 import { shortageLevels } from '../disk-room.ts';
 import { isTooEarly, mayForward, withoutEvicted } from '../senders.ts';
-import { Budgets, prices } from '../../intake/budgets.ts';
-import { TransientMap } from '../../core/transient-map.ts';
-import type { Sizes } from '../../core/sizes.ts';
-import { FairQueue } from '../../intake/fair-queue.ts';
-import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import type { Proposed, Proposer } from '../work/ports.ts';
+import { ApplyBacklog } from './apply-backlog.ts';
 import { batchOf } from './batch.ts';
+import { slowestMs, CongestionWindow } from './congestion-window.ts';
 import { DecodeBudget } from './decode-budget.ts';
 import { isForeignSession, nodeNonce } from './node-sessions.ts';
-import { ApplyBacklog } from './apply-backlog.ts';
 import type { Draft, OnAnswer, Pending, Queued, Sender } from './waiting-commands.ts';
-import { slowestMs, CongestionWindow } from './congestion-window.ts';
 
 /** The session in which this node numbers the commands of clients that have none. Until it is open, they are drafts. */
 type OwnSession = { readonly is: 'closed' } | { readonly is: 'opening' } | OpenSession;

@@ -1,4 +1,4 @@
-import type { Clock } from '../../core/clock.ts';
+import type { Clock } from '../../core/time.ts';
 
 /**
  * Bytes of commands that a node has on their way through the leader. A follower's acknowledgements wait behind them:

@@ -1,6 +1,6 @@
-import type { Clock } from '../../core/clock.ts';
 import type { NodeId } from '../../core/ids.ts';
 import { isObject } from '../../core/object-of.ts';
+import type { Clock } from '../../core/time.ts';
 import { Budgets, prices } from '../../intake/budgets.ts';
 import type { Batch, SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';

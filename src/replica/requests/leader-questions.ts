@@ -1,18 +1,18 @@
 import { unreachable } from '../../core/assert.ts';
+import type { Sizes } from '../../core/collections.ts';
 import { failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
 import { TransientMap } from '../../core/transient-map.ts';
-import type { Sizes } from '../../core/sizes.ts';
+import { Budgets, prices } from '../../intake/budgets.ts';
+import { FairTokens } from '../../intake/fair-queue.ts';
+import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { type Question, type QuestionOf, type Reply, weightOfQuestion } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
-import { heartbeatSign } from '../work/liveness.ts';
 import { inFrames } from '../outbox.ts';
-import { Budgets, prices } from '../../intake/budgets.ts';
-import { FairTokens } from '../../intake/fair-queue.ts';
-import { SharedCapacity } from '../../intake/shared-capacity.ts';
+import { heartbeatSign } from '../work/liveness.ts';
 import type { LeaderPort } from '../work/ports.ts';
 
 /** The agent that a question is about, or else its kind. */

@@ -1,7 +1,7 @@
-import type { Clock } from '../../core/clock.ts';
+import type { Sizes } from '../../core/collections.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, Term } from '../../core/ids.ts';
-import type { Sizes } from '../../core/sizes.ts';
+import type { Clock } from '../../core/time.ts';
 
 /**
  * `linearizable`: reflects every write acknowledged before the read began. `leader`: the leader's own state. `local`:

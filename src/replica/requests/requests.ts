@@ -1,19 +1,19 @@
+import type { Sizes } from '../../core/collections.ts';
 import { type Answer, failure, type Failure } from '../../core/errors.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
-import type { Sizes } from '../../core/sizes.ts';
 import { type Command, notYetKnown, type SessionCommand } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';
 import { floorRefusal, newestVersion } from '../../state/versions.ts';
 import { fieldCountOf } from '../../wire/commands.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
-import type { HeartbeatRelay } from '../work/heartbeat-relay.ts';
 import { refusalBelowFloor, refusalOfWriter } from '../senders.ts';
 import type { ClaimRequest, Claims, HandedTask } from '../work/claims.ts';
 import type { Deliveries } from '../work/deliveries.ts';
-import { nodeNoncePrefix } from './node-sessions.ts';
+import type { HeartbeatRelay } from '../work/heartbeat-relay.ts';
 import type { CommandPipeline } from './command-pipeline.ts';
 import type { LeaderQuestions } from './leader-questions.ts';
+import { nodeNoncePrefix } from './node-sessions.ts';
 import type { Freshness, ReadConsistency, ReadPoint, Reads } from './reads.ts';
 
 /** The queues in which requests wait. */

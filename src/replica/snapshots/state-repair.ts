@@ -1,16 +1,16 @@
 import type { LogIndex } from '../../core/ids.ts';
 import { permitMs } from '../../core/permit.ts';
-import type { ClusterState, Restoring } from '../../state/state.ts';
 import type { SnapshotRecord } from '../../state/snapshot/snapshot-fields.ts';
+import type { ClusterState, Restoring } from '../../state/state.ts';
 import type { Reply } from '../../wire/questions.ts';
 import { decodeSnapshot } from '../../wire/snapshot.ts';
 import type { Applier } from '../applier.ts';
+import type { Divergence } from '../audit/divergence.ts';
 import type { Context } from '../context.ts';
 import { restoringForeign } from '../liars/contradictions.ts';
 import type { LeaderQuestions } from '../requests/leader-questions.ts';
 import type { Requests } from '../requests/requests.ts';
 import type { SnapshotKeeper } from './snapshots.ts';
-import type { Divergence } from '../audit/divergence.ts';
 
 export interface StateRepairParts {
   readonly divergence: Divergence;

@@ -1,6 +1,6 @@
+import type { Sizes } from '../../core/collections.ts';
 import type { Answer } from '../../core/errors.ts';
 import type { AgentId, TaskId } from '../../core/ids.ts';
-import type { Sizes } from '../../core/sizes.ts';
 import { maxItems } from '../../state/bounds.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
 import type { CommandResult } from '../../state/results.ts';

@@ -1,20 +1,21 @@
+import { minPauseMs } from '../../core/awake-timer.ts';
+import type { Sizes } from '../../core/collections.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
-import type { Sizes } from '../../core/sizes.ts';
 import type { Command, CommandOf } from '../../state/commands.ts';
+import type { Holding } from '../../state/holding.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
 import type { Question, QuestionOf, Reply } from '../../wire/questions.ts';
 import type { HeardPeers } from '../heard-peers.ts';
+import { beatReply } from './heartbeat-relay.ts';
 import { Heirs } from './heirs.ts';
 import { heartbeatSign, type Liveness } from './liveness.ts';
 import { Matcher } from './matcher.ts';
 import { ordersFor, refusalOfAgent } from './orders.ts';
-import { PauseWatch } from './pause-watch.ts';
 import type { Propose, Proposed, Respond } from './ports.ts';
-import { beatReply } from './heartbeat-relay.ts';
 import { SilentAgents } from './silent-agents.ts';
-import { type LeaseParts, TaskLeases } from './task-leases.ts';
+import { type LeaseParts, maxMoves, TaskLeases } from './task-leases.ts';
 
 export interface DispatchParts extends LeaseParts {
   readonly liveness: Liveness;
@@ -171,5 +172,24 @@ export class Dispatch {
   onTickApplied(): void {
     this.#tickAt = undefined;
     this.#matcher.wake();
+  }
+}
+
+/**
+ * Keeps a pause of the whole cluster, as on a laptop that sleeps, out of the timeouts of attempts. A leader sees a
+ * pause as a jump of the log's time. If only the leader was paused, it has a successor, and its proposal is lost.
+ */
+class PauseWatch {
+  #lookedTs: number | undefined;
+
+  /** Call it once per heartbeat interval, and before proposing a `Tick`. */
+  look(state: ClusterState, ts: number, propose: Propose): void {
+    const pausedMs = ts - (this.#lookedTs ?? ts);
+    this.#lookedTs = ts;
+    if (pausedMs < minPauseMs) return;
+    const attempts: Holding[] = [];
+    for (const { id, fence, extras } of state.tasks.held()) if (extras?.attemptTimeoutMs !== undefined) attempts.push({ task: id, fence });
+    for (let at = 0; at < attempts.length; at += maxMoves)
+      propose({ op: 'ExtendAttempts', attempts: attempts.slice(at, at + maxMoves), pausedMs });
   }
 }

@@ -5,8 +5,8 @@ import type { ClusterState } from '../../state/state.ts';
 import type { Frame } from '../../wire/frames.ts';
 import type { QuestionOf, Reply, Report } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
-import { heartbeatSign } from './liveness.ts';
 import { inFrames } from '../outbox.ts';
+import { heartbeatSign } from './liveness.ts';
 
 type AliveFrame = Extract<Frame, { readonly kind: 'alive' }>;
 

@@ -1,5 +1,5 @@
+import type { Sizes } from '../../core/collections.ts';
 import type { AgentId, NodeId } from '../../core/ids.ts';
-import type { Sizes } from '../../core/sizes.ts';
 import { LocalHealth } from '../../detector/local-health.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { Registry } from '../../registry/registry.ts';

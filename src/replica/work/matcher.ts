@@ -1,16 +1,15 @@
 import { defined } from '../../core/assert.ts';
+import { type Sizes, streaksOf } from '../../core/collections.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
-import type { Sizes } from '../../core/sizes.ts';
-import { streaksOf } from '../../core/streaks.ts';
 import { routeOf } from '../../state/admission.ts';
 import { type CommandOf, commandsIn, firstIn } from '../../state/commands.ts';
 import type { ClusterState } from '../../state/state.ts';
 import { TaskMaker } from '../../state/task-maker.ts';
+import { hasWork } from '../../tasks/candidates.ts';
 import { roomIn } from '../../tasks/gates/all.ts';
 import { PendingTasks } from '../../tasks/pending-tasks.ts';
 import { areSiblings } from '../../tasks/runs.ts';
 import type { SchedulerMemory } from '../../tasks/scheduler-memory.ts';
-import { hasWork } from '../../tasks/candidates.ts';
 import { knownBreakersOf, schedule } from '../../tasks/scheduler.ts';
 import { wantedOf } from '../../tasks/soft-leases.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
@@ -18,9 +17,9 @@ import { fenceOf, maxAssignmentsPerCommand, type Task } from '../../tasks/task.t
 import type { QuestionOf } from '../../wire/questions.ts';
 import type { HeardPeers } from '../heard-peers.ts';
 import { DeliveryWindow, maxOwingAgents } from './delivery-window.ts';
-import { ReportedClaims, type OpenSlots } from './reported-claims.ts';
 import type { Liveness } from './liveness.ts';
 import type { Propose, Proposed, Respond } from './ports.ts';
+import { ReportedClaims, type OpenSlots } from './reported-claims.ts';
 
 /**
  * How far the search for pairs has come.

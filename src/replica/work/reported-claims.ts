@@ -1,7 +1,6 @@
 import { AgingMap } from '../../core/aging-map.ts';
+import { type Sizes, streaksOf } from '../../core/collections.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
-import type { Sizes } from '../../core/sizes.ts';
-import { streaksOf } from '../../core/streaks.ts';
 import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import type { Assignment } from '../../tasks/choices.ts';
 import { hasSlot, slotsAlike, takeSlot, type TypedSlots } from '../../tasks/typed-slots.ts';

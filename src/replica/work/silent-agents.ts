@@ -1,8 +1,10 @@
+import { BoundedMap } from '../../core/bounded-map.ts';
+import type { Sizes } from '../../core/collections.ts';
 import type { AgentId } from '../../core/ids.ts';
 import { outlastsTtl } from '../../core/patient-lease.ts';
-import type { Sizes } from '../../core/sizes.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { CommandOf } from '../../state/commands.ts';
+import type { Reservations } from '../../state/reservations.ts';
 import type { ClusterState } from '../../state/state.ts';
 import type { StateEvent } from '../../tasks/events.ts';
 import { Heap } from '../../tasks/heap.ts';
@@ -11,7 +13,6 @@ import type { Heirs } from './heirs.ts';
 import type { Liveness } from './liveness.ts';
 import type { Propose } from './ports.ts';
 import { maxMoves } from './task-leases.ts';
-import { WantedFiles } from './wanted-files.ts';
 
 interface Look {
   readonly atMs: number;
@@ -129,5 +130,24 @@ export class SilentAgents {
   /** Whether the agent holds up others by more than its tasks. If it is dead, only marking it down ends that. */
   #isAwaited({ id }: Agent, { tasks, reservations }: ClusterState): boolean {
     return tasks.pending.waitsFor(id) || this.#wantedFiles.areHeldBy(id, reservations);
+  }
+}
+
+/** Limit of the reservations that are remembered. The one that was wanted longest ago is forgotten. */
+const maxWanted = 10_000;
+
+/** The reservations that have kept another agent from its files. A refusal changes no state, so only a leader knows. */
+class WantedFiles {
+  readonly #fences = new BoundedMap<number, true>(maxWanted);
+
+  onAsked({ agent, paths, isShared }: CommandOf<'ReservePaths'>, reservations: Pick<Reservations, 'conflictOf'>): void {
+    for (const path of paths) {
+      const fence = reservations.conflictOf({ agent, path, isShared })?.fence;
+      if (fence !== undefined) this.#fences.touch(fence, true);
+    }
+  }
+
+  areHeldBy(agent: AgentId, reservations: Pick<Reservations, 'of'>): boolean {
+    return this.#fences.size > 0 && [...reservations.of(agent).values()].some(({ fence }) => this.#fences.has(fence));
   }
 }

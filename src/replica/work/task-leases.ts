@@ -1,7 +1,7 @@
+import { streaksOf } from '../../core/collections.ts';
 import { failure } from '../../core/errors.ts';
 import type { AgentId, LogIndex, NodeId, TaskId } from '../../core/ids.ts';
 import { patientLeaseMs } from '../../core/patient-lease.ts';
-import { streaksOf } from '../../core/streaks.ts';
 import { TransientMap } from '../../core/transient-map.ts';
 import type { CommandOf } from '../../state/commands.ts';
 import type { Holding } from '../../state/holding.ts';
@@ -19,7 +19,6 @@ import { type FenceRange, FenceRanges } from './fence-ranges.ts';
 import type { Liveness } from './liveness.ts';
 import type { Matcher } from './matcher.ts';
 import type { Propose, Proposer, Respond } from './ports.ts';
-import { SliceCursor } from './slice-cursor.ts';
 import type { TaskProgress } from './task-progress.ts';
 
 /**
@@ -311,5 +310,27 @@ export class TaskLeases {
     this.#leases.set(lease);
     if (hasBegun(task)) this.#becomePatient(task, state, nowMs);
     if (lease.kind === 'soft') for (const each of run) for (const own of this.#leases.cut(each.fence, 1)) this.#soft.set(each.id, own);
+  }
+}
+
+/** Visits a long list in slices, one for each heartbeat. */
+class SliceCursor {
+  readonly #step: number;
+  #from = 0;
+
+  constructor(step: number) {
+    this.#step = step;
+  }
+
+  /**
+   * The first items, which a claim that doesn't wait must always meet, and as many of the rest. `isDone` says that the
+   * last part was examined to its end.
+   */
+  partOf<T>(all: readonly T[], isDone: boolean): readonly T[] {
+    const step = this.#step;
+    if (all.length <= 2 * step) return all;
+    if (isDone) this.#from += step;
+    if (this.#from < step || this.#from >= all.length) this.#from = step;
+    return [...all.slice(0, step), ...all.slice(this.#from, this.#from + step)];
   }
 }

@@ -6,10 +6,10 @@ import { signatureOf } from '../../tasks/signature.ts';
 import { type SourcePlace, sourcePlaceOf, wantedSourceOf } from '../../tasks/sources.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
 import type { StoredSource } from '../../tasks/task-options.ts';
+import { done, type ApplyContext } from '../apply-context.ts';
 import { command } from '../command.ts';
 import { flag } from '../field.ts';
 import { holding, isRefusal } from '../holding.ts';
-import { done, type ApplyContext } from '../apply-context.ts';
 import { writableTask } from '../saving.ts';
 import { sourceField } from '../source-fields.ts';
 

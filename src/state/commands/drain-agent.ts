@@ -1,7 +1,7 @@
-import { dayMs } from '../../core/dates.ts';
 import type { AgentId } from '../../core/ids.ts';
-import { accepted, emitAgent, refused, staleGeneration, unknownAgent } from '../apply-context.ts';
+import { dayMs } from '../../core/time.ts';
 import { fillSeat } from '../../tasks/seating.ts';
+import { accepted, emitAgent, refused, staleGeneration, unknownAgent } from '../apply-context.ts';
 import { command } from '../command.ts';
 import { name, since, whole } from '../field.ts';
 

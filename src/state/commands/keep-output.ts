@@ -1,10 +1,10 @@
 import type { TaskId } from '../../core/ids.ts';
 import { historyModeOf, keepRecord } from '../../tasks/keeping.ts';
+import { done, type ApplyContext, unknownTask } from '../apply-context.ts';
 import { maxOutputBytes } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, text, whole } from '../field.ts';
 import { holding } from '../holding.ts';
-import { done, type ApplyContext, unknownTask } from '../apply-context.ts';
 
 /**
  * Adds a piece of an attempt's output to the history. The node that has got it from the agent gives this command, also

@@ -2,10 +2,10 @@ import type { AgentId } from '../../core/ids.ts';
 import { isBroken } from '../../registry/agent.ts';
 import { closeBreaker } from '../../tasks/breakers.ts';
 import { giveSeat } from '../../tasks/seating.ts';
+import { done, refused, staleSeat, unknownAgent, unknownGroup } from '../apply-context.ts';
 import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { name, optional, text, whole } from '../field.ts';
-import { done, refused, staleSeat, unknownAgent, unknownGroup } from '../apply-context.ts';
 
 /**
  * Gives a group's seat to a member by hand. With `fence`, only if the seat has not moved since. The move closes a

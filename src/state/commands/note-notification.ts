@@ -1,7 +1,7 @@
+import { done } from '../apply-context.ts';
 import { maxNameLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { optional, taskName, text, whole } from '../field.ts';
-import { done } from '../apply-context.ts';
 import { notifierLimits } from '../notifier.ts';
 
 /** Records that the receiver has accepted a summary, so that no leader sends it again, or why it has not. */

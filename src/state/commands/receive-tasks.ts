@@ -1,11 +1,11 @@
-import { streaksOf } from '../../core/streaks.ts';
+import { streaksOf } from '../../core/collections.ts';
 import { areSiblings } from '../../tasks/runs.ts';
 import type { StoredTask } from '../../tasks/stored-task.ts';
+import { done, wrongState } from '../apply-context.ts';
 import { maxItems } from '../bounds.ts';
 import { command } from '../command.ts';
 import { list } from '../field.ts';
 import { heldTask, holding, isRefusal } from '../holding.ts';
-import { done, wrongState } from '../apply-context.ts';
 import { taskSteps } from '../steps.ts';
 
 /**

@@ -3,9 +3,9 @@ import { closedGates } from '../../tasks/gates/all.ts';
 import { mayAssign } from '../../tasks/scheduler.ts';
 import { fenceOf } from '../../tasks/task.ts';
 import { assign } from '../../tasks/transitions.ts';
+import { refused, staleGeneration, taskAccepted, unknownAgent, unknownTask, wrongState } from '../apply-context.ts';
 import { command } from '../command.ts';
 import { name, since, taskName, whole } from '../field.ts';
-import { refused, staleGeneration, taskAccepted, unknownAgent, unknownTask, wrongState } from '../apply-context.ts';
 
 /** An agent takes this very task, out of turn. All its gates must be open. */
 export const takeTask = command({

@@ -1,8 +1,8 @@
+import { accepted, lackOfKeyRoom, refused } from '../apply-context.ts';
 import { isReachableKey, maxKeyChanges, maxKeyLength, maxValueLength } from '../bounds.ts';
 import { command } from '../command.ts';
 import { flag, list, optional, text, where, whole } from '../field.ts';
 import { ifHeld, lackOfLock, withLock } from '../locking.ts';
-import { accepted, lackOfKeyRoom, refused } from '../apply-context.ts';
 
 const keysOf = (changes: readonly { readonly key: string }[]): readonly string[] => changes.map(({ key }) => key);
 

@@ -1,44 +1,57 @@
-import { type LogIndex, type NodeId, nodeId, taskId } from '../../core/ids.ts';
+import { type LogIndex, nodeId, type NodeId, taskId } from '../../core/ids.ts';
 import { versionWith } from '../../core/state-rules.ts';
+import { modes } from '../../placement/policy.ts';
 import type { Agent, Rest } from '../../registry/agent.ts';
-import type { Registry } from '../../registry/registry.ts';
 import { frozenEntries } from '../../registry/copy-on-write-views.ts';
+import type { Registry } from '../../registry/registry.ts';
 import type { Batches, StoredBatch } from '../../tasks/batches.ts';
-import type { Copies } from '../copies.ts';
+import type { HistoryTable } from '../../tasks/history-table.ts';
+import type { StateLimits } from '../../tasks/limits.ts';
+import type { Run } from '../../tasks/runs.ts';
+import type { StoredTask } from '../../tasks/stored-task.ts';
+import type { Orphan, PurgedTask, TaskTable } from '../../tasks/task-table.ts';
+import { isHeld } from '../../tasks/task.ts';
+import { type Copies, reportKinds } from '../copies.ts';
 import type { Decision, Decisions } from '../decisions.ts';
 import type { FirstAnswer, IdempotencyKeys } from '../idempotency.ts';
 import type { KeyEntry, KeyValue } from '../key-value.ts';
 import type { Lock, Locks } from '../locks.ts';
 import type { LoggedVotes } from '../logged-votes.ts';
-import type { StateLimits } from '../../tasks/limits.ts';
 import type { EpochRecord, EpochTable, JoinRight, MemberRecord, MemberTable } from '../members.ts';
-import type { NotifierSetup, NotifierTable } from '../notifier.ts';
-import type { Placement } from '../placement.ts';
+import { type NotifierSetup, type NotifierTable, receiverKinds } from '../notifier.ts';
+import { layoutField, type Placement } from '../placement.ts';
 import type { Secret, Secrets, StoredSealKey } from '../secrets.ts';
 import type { Session, Sessions } from '../sessions.ts';
 import type { Token, Tokens } from '../tokens.ts';
+import { readAgent, readRest, writeAgent, writeRest } from './agent-record.ts';
 import { readBatch, writeBatch } from './batch-record.ts';
+import { historyKinds, historyTableRecords, readHistoryTable } from './history-table-records.ts';
 import { readLock, writeLock } from './lock-record.ts';
 import { readLogbook } from './logbook-records.ts';
-import { readNotifier, writeNotifier } from './notifier-record.ts';
-import { readResults, readSession, writeSession } from './session-record.ts';
-import { readJoinRight, readToken, writeJoinRight, writeToken } from './token-record.ts';
-import { copyRecords, readCopy } from './copy-records.ts';
-import { historyKinds, historyTableRecords, readHistoryTable } from './history-table-records.ts';
-import { readDecision, writeDecision } from './decision-record.ts';
-import { readVoteRecord, voteForNewCluster, voteRecords } from './vote-records.ts';
 import { readSecret, sealedKinds, writeSecrets } from './secret-records.ts';
-import { readWork, workKinds, workRecords, type WorkTables } from './work-records.ts';
-import { readTeamwork, teamworkKinds, teamworkRecords, type TeamworkTables } from './teamwork-records.ts';
-import { placementKinds, placementRecords, readPlacement } from './placement-records.ts';
-import { readAgent, readRest, writeAgent, writeRest } from './agent-record.ts';
+import { readResults, readSession, writeSession } from './session-record.ts';
+import { asLabels, asNumber, asText, readStoredResult, RecordFields, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
 import { readOrphan, readSibling, readTask, writeRuns, writeTask } from './task-record.ts';
-import { asLabels, asNumber, asText, RecordFields, readStoredResult, type SnapshotRecord, writeResult } from './snapshot-fields.ts';
-import type { HistoryTable } from '../../tasks/history-table.ts';
-import type { Run } from '../../tasks/runs.ts';
-import type { StoredTask } from '../../tasks/stored-task.ts';
-import { isHeld } from '../../tasks/task.ts';
-import type { Orphan, PurgedTask, TaskTable } from '../../tasks/task-table.ts';
+import { readTeamwork, teamworkKinds, teamworkRecords, type TeamworkTables } from './teamwork-records.ts';
+import { readJoinRight, readToken, writeJoinRight, writeToken } from './token-record.ts';
+import { readVoteRecord, voteForNewCluster, voteRecords } from './vote-records.ts';
+import { readWork, workKinds, workRecords, type WorkTables } from './work-records.ts';
+
+const placementKinds = ['layout', 'autopilot', 'exchange'] as const;
+
+/** None before state version 5, which has the first command that writes one. */
+const placementRecords = ({ layout, autopilot, exchanges }: Placement): readonly SnapshotRecord[] => [
+  ...(layout === undefined ? [] : [['layout', layout.version, JSON.stringify(layout.value)]]),
+  ...(autopilot === undefined ? [] : [['autopilot', autopilot.mode, autopilot.replaceAfterMs, autopilot.stableForMs]]),
+  ...exchanges.map((each) => ['exchange', each.old, each.new, each.ts]),
+];
+
+function readPlacement(placement: Placement, kind: (typeof placementKinds)[number], fields: RecordFields): void {
+  if (kind === 'layout') placement.layout = { version: fields.number(), value: fields.field(layoutField) };
+  else if (kind === 'autopilot')
+    placement.autopilot = { mode: fields.word(modes), replaceAfterMs: fields.number(), stableForMs: fields.number() };
+  else placement.exchanges = [...placement.exchanges, { old: nodeId(fields.text()), new: nodeId(fields.text()), ts: fields.number() }];
+}
 
 /** Raised whenever a record's fields change incompatibly. A node reads only the format that it writes. */
 const format = 2;
@@ -485,3 +498,62 @@ const readFirstAnswer = (fields: RecordFields): FirstAnswer => ({
 });
 
 const readEpoch = (fields: RecordFields): EpochRecord => ({ configuration: fields.text(), certificate: fields.maybe(asText) });
+
+const copyRecords = (copies: Copies): readonly SnapshotRecord[] =>
+  reportKinds.flatMap((kind) => {
+    const report = copies.get(kind);
+    return report === undefined ? [] : [['copy', kind, report.ts, report.index, report.stateHash, report.tookMs, report.ageMs]];
+  });
+
+function readCopy(copies: Copies, fields: RecordFields): void {
+  const kind = fields.word(reportKinds);
+  copies.set(kind, {
+    ts: fields.number(),
+    index: fields.number(),
+    stateHash: fields.text(),
+    tookMs: fields.number(),
+    ageMs: fields.number(),
+  });
+}
+
+const writeDecision = (decision: Decision): SnapshotRecord => {
+  const { proposal, kind, subject, payloadDigest, epoch, proposer, proposerSeq, index, ts } = decision;
+  return ['decision', proposal, kind, subject, payloadDigest, epoch, proposer, proposerSeq, index, ts];
+};
+
+const readDecision = (fields: RecordFields): Decision => ({
+  proposal: fields.text(),
+  kind: fields.text(),
+  subject: fields.text(),
+  payloadDigest: fields.text(),
+  epoch: fields.number(),
+  proposer: fields.number(),
+  proposerSeq: fields.number(),
+  index: fields.number(),
+  ts: fields.number(),
+});
+
+const writeNotifier = (setup: NotifierSetup): SnapshotRecord => [
+  'notifier',
+  setup.kind,
+  setup.url,
+  setup.secret ?? null,
+  setup.stalledAfterMs,
+  setup.index,
+  setup.sinceTs,
+  setup.owesTest,
+  setup.deliveredTs ?? null,
+  setup.failure ?? null,
+];
+
+const readNotifier = (fields: RecordFields): NotifierSetup => ({
+  kind: fields.word(receiverKinds),
+  url: fields.text(),
+  secret: fields.maybe(asText),
+  stalledAfterMs: fields.number(),
+  index: fields.number(),
+  sinceTs: fields.number(),
+  owesTest: fields.boolean(),
+  deliveredTs: fields.maybe(asNumber),
+  failure: fields.maybe(asText),
+});

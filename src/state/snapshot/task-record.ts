@@ -1,10 +1,10 @@
 import { agentId, nodeId, taskId } from '../../core/ids.ts';
-import { signatureOf } from '../../tasks/signature.ts';
 import { mayShare } from '../../tasks/runs.ts';
+import { signatureOf } from '../../tasks/signature.ts';
 import { sharedFields, StoredTask } from '../../tasks/stored-task.ts';
 import { optionFacts, optionNames, pickOptions, type TaskOptions } from '../../tasks/task-options.ts';
-import { defaultQueue, dismissals, historyItem, maxTasksPerCommand, type TaskExtras } from '../../tasks/task.ts';
 import type { Orphan } from '../../tasks/task-table.ts';
+import { defaultQueue, dismissals, historyItem, maxTasksPerCommand, type TaskExtras } from '../../tasks/task.ts';
 import { json } from '../json-field.ts';
 import { orderedSource } from '../source-fields.ts';
 import { optionsShape } from '../work-fields.ts';

@@ -1,4 +1,4 @@
-import { dayMs } from '../../core/dates.ts';
+import { dayMs } from '../../core/time.ts';
 import { limitBytes, limitCount, workbookBounds, WorkbookFlaw } from './flaws.ts';
 import { generalFormat, type NumberFormat, shownNumber } from './number-formats.ts';
 import { cellAddress, type StoredCell, type StoredRow } from './stored-rows.ts';

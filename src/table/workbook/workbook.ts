@@ -1,8 +1,7 @@
 import { type ArchiveBytes, WorkbookArchive, type WorkbookPart } from './archive.ts';
 import { limitCount, workbookBounds, WorkbookFlaw } from './flaws.ts';
 import { type NumberFormat, numberFormatOf } from './number-formats.ts';
-import { readSharedStrings, type SharedStrings } from './shared-strings.ts';
-import { isXmlTrue, readXml, withoutCellEscapes } from './xml.ts';
+import { isShownText, isXmlTrue, readXml, withoutCellEscapes } from './xml.ts';
 
 export interface Worksheet {
   readonly name: string;
@@ -103,4 +102,30 @@ async function readFormats(styles: WorkbookPart): Promise<Workbook['formatOfStyl
     limitCount(used.set(id, format).size, workbookBounds.formats, 'number formats');
     return format;
   };
+}
+
+/** Returns the text to which a cell refers by number. */
+type SharedStrings = (index: number) => string | undefined;
+
+/** Keeps the texts of a workbook as UTF-8 outside the heap, where they take no more room than in their XML. */
+async function readSharedStrings(part: WorkbookPart): Promise<SharedStrings> {
+  const encoder = new TextEncoder();
+  const decoder = new TextDecoder('UTF-8', { ignoreBOM: true });
+  const bytes = new Uint8Array(part.size);
+  const ends = new Uint32Array(Math.ceil(part.size / '<si/>'.length));
+  let count = 0;
+  let size = 0;
+  let item = '';
+  await readXml(part, {
+    close(name, text, parent) {
+      if (isShownText(name, parent))
+        limitCount((item += withoutCellEscapes(text)).length, workbookBounds.rowLength, 'characters in a cell');
+      if (name !== 'si') return;
+      size += encoder.encodeInto(item, bytes.subarray(size)).written;
+      ends[count++] = size;
+      item = '';
+    },
+  });
+  return (index) =>
+    Number.isInteger(index) && index >= 0 && index < count ? decoder.decode(bytes.subarray(ends[index - 1] ?? 0, ends[index])) : undefined;
 }

@@ -1,8 +1,8 @@
-import { dateAt } from '../../core/dates.ts';
 import { type AgentId, agentId, taskArgument } from '../../core/ids.ts';
 import { repositoryAmong, repositoryCapability } from '../../core/source.ts';
 import { withoutBuiltIn } from '../../core/steps.ts';
-import { counted } from '../../core/words.ts';
+import { counted } from '../../core/text.ts';
+import { dateAt } from '../../core/time.ts';
 import type { Agent } from '../../registry/agent.ts';
 import { distrusts } from '../avoidance.ts';
 import { maxHeldNames } from '../limits.ts';

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { followInTurns } from '../../../src/api/events/new-events.ts';
-import { eventTurns } from '../../../src/intake/stream-limits.ts';
-import { nodeId } from '../../../src/core/ids.ts';
 import { defined } from '../../../src/core/assert.ts';
+import { nodeId } from '../../../src/core/ids.ts';
+import { eventTurns } from '../../../src/intake/stream-limits.ts';
 import type { ToldEvent } from '../../../src/replica/event-log.ts';
 
 /** A node with readers, and turns of the event loop that the test ends. */

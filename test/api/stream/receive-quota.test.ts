@@ -3,13 +3,13 @@ import type { IncomingMessage } from 'node:http';
 import { expect } from 'chai';
 import { WebSocket, WebSocketServer } from 'ws';
 import { ClientConnection } from '../../../src/api/stream/connection.ts';
-import { streamLimitsOf } from '../../../src/intake/stream-limits.ts';
 import { failure } from '../../../src/core/errors.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
+import { streamLimitsOf } from '../../../src/intake/stream-limits.ts';
 import type { NodeService } from '../../../src/node/service.ts';
 import { encodeStreamMessage, type StreamRequest } from '../../../src/wire/stream.ts';
-import { collectGarbage } from '../../support/garbage.ts';
 import { type LocalNode, localNode } from '../../support/api/local-node.ts';
+import { collectGarbage } from '../../support/garbage.ts';
 
 class QuietSocket extends EventEmitter {
   readonly OPEN = 1;

@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { createWorker, FatalTaskError, QuorateClient, type QuorateError } from '../../../src/client/index.ts';
 import { realSurroundings } from '../../../src/client/surroundings.ts';
 import { taskId } from '../../../src/core/ids.ts';
-import { until } from '../../support/polling.ts';
 import { type LocalNode, localNode } from '../../support/api/local-node.ts';
+import { until } from '../../support/polling.ts';
 
 const codeOf = (call: Promise<unknown>) => call.catch(({ code }: QuorateError) => code);
 

@@ -1,7 +1,5 @@
 import { expect } from 'chai';
 import * as fc from 'fast-check';
-import { groupSizes } from '../../../src/byzantine/quorum.ts';
-import type { GroupSizes } from '../../../src/byzantine/quorum.ts';
 import type { Level, Statements } from '../../../src/byzantine/agreement/rules.ts';
 import {
   acceptedAbove,
@@ -17,6 +15,8 @@ import {
 import type { Phase, Statement } from '../../../src/byzantine/agreement/statement.ts';
 import { inView } from '../../../src/byzantine/agreement/statement.ts';
 import type { Value } from '../../../src/byzantine/ballots/witness.ts';
+import { groupSizes } from '../../../src/byzantine/quorum.ts';
+import type { GroupSizes } from '../../../src/byzantine/quorum.ts';
 import { statement, vote, x, y, z } from '../../support/votes/byzantine.ts';
 
 const four = groupSizes(4);

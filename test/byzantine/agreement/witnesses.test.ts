@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { Witnesses } from '../../../src/byzantine/agreement/witnesses.ts';
 import { BallotBox } from '../../../src/byzantine/ballots/ballot-box.ts';
 import { expired, type Witness } from '../../../src/byzantine/ballots/witness.ts';
-import { someDigest } from '../../support/votes/electorate.ts';
 import { proposalFacts, Signing, statement } from '../../support/votes/byzantine.ts';
+import { someDigest } from '../../support/votes/electorate.ts';
 
 const sign = new Signing();
 const witnessOf = (choice: number, fields: Partial<Witness>): Witness => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { abstain } from '../../../src/byzantine/ballots/ballot.ts';
 import { BallotBox } from '../../../src/byzantine/ballots/ballot-box.ts';
+import { abstain } from '../../../src/byzantine/ballots/ballot.ts';
 import { faultOf, tallyOf } from '../../../src/byzantine/ballots/tally.ts';
 import type { Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { expired, split } from '../../../src/byzantine/ballots/witness.ts';

@@ -13,10 +13,10 @@ import {
   successionAction,
   successorBy,
 } from '../../../src/byzantine/certificates/epoch-chain.ts';
-import type { EpochConfiguration } from '../../../src/byzantine/epoch.ts';
 import { publicKeyOf } from '../../../src/byzantine/encoding/peer-id.ts';
-import { type NodeId, nodeId as nodeIdOf } from '../../../src/core/ids.ts';
+import type { EpochConfiguration } from '../../../src/byzantine/epoch.ts';
 import { defined } from '../../../src/core/assert.ts';
+import { type NodeId, nodeId as nodeIdOf } from '../../../src/core/ids.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Electorate, fixedSeeds } from '../../support/votes/electorate.ts';
 

@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import type { SignedAttestation } from '../../../src/byzantine/certificates/attestation.ts';
+import { firstStatement } from '../../../src/byzantine/agreement/statement.ts';
 import type { SignedExpiry } from '../../../src/byzantine/ballots/ballot.ts';
+import type { SignedAttestation } from '../../../src/byzantine/certificates/attestation.ts';
 import type { Trust } from '../../../src/byzantine/certificates/certificate.ts';
 import { isProven } from '../../../src/byzantine/certificates/evidence-check.ts';
 import type { Evidence } from '../../../src/byzantine/evidence.ts';
-import { firstStatement } from '../../../src/byzantine/agreement/statement.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Electorate } from '../../support/votes/electorate.ts';
 

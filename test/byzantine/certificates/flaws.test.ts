@@ -6,11 +6,11 @@ import { type Certificate, checkCertificate, encodeCertificate } from '../../../
 import { isProven } from '../../../src/byzantine/certificates/evidence-check.ts';
 import { checkGuard, type GuardFlaw, guardFlawText, payloadDigest } from '../../../src/byzantine/certificates/guard.ts';
 import { rememberSignatures } from '../../../src/byzantine/certificates/member-crypto.ts';
-import type { Evidence } from '../../../src/byzantine/evidence.ts';
-import { nodeHashes } from '../../../src/crypto/node.ts';
-import { nodeId } from '../../../src/core/ids.ts';
 import { configurationDigest } from '../../../src/byzantine/encoding/encoding.ts';
+import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import type { Proposal } from '../../../src/byzantine/proposal.ts';
+import { nodeId } from '../../../src/core/ids.ts';
+import { nodeHashes } from '../../../src/crypto/node.ts';
 import { x, y } from '../../support/votes/byzantine.ts';
 
 const members = ['a', 'b', 'c', 'd'].map((name) => ({ nodeId: nodeId(name), ed25519PublicKey: new Uint8Array(32) }));

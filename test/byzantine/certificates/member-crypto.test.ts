@@ -1,7 +1,7 @@
 import { expect } from 'chai';
+import { memberCrypto, rememberSignatures } from '../../../src/byzantine/certificates/member-crypto.ts';
 import type { VerifySignature } from '../../../src/byzantine/crypto.ts';
 import { outcomeValue } from '../../../src/byzantine/encoding/encoding.ts';
-import { memberCrypto, rememberSignatures } from '../../../src/byzantine/certificates/member-crypto.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Electorate } from '../../support/votes/electorate.ts';
 

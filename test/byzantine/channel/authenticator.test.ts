@@ -1,13 +1,13 @@
-import { expect } from 'chai';
 import { createHash, createHmac, hkdfSync } from 'node:crypto';
+import { expect } from 'chai';
 import { Authenticator, oldGenerationMs, type OwnKey, type FrameRefusal } from '../../../src/byzantine/channel/authenticator.ts';
+import { encodeAnnouncement, isAnnouncement } from '../../../src/byzantine/channel/key-announcement.ts';
 import type { AgreementKey, Hashes } from '../../../src/byzantine/crypto.ts';
 import { configurationDigest } from '../../../src/byzantine/encoding/encoding.ts';
-import { encodeAnnouncement, isAnnouncement } from '../../../src/byzantine/channel/key-announcement.ts';
 import { nodeId as nodeIdOf } from '../../../src/core/ids.ts';
-import { nobleHashes } from '../../support/votes/noble.ts';
 import { createAgreementKey, nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Electorate } from '../../support/votes/electorate.ts';
+import { nobleHashes } from '../../support/votes/noble.ts';
 
 const electorate = new Electorate(4);
 const payload = Uint8Array.of(1, 2, 3, 4, 5);

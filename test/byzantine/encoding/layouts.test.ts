@@ -1,7 +1,7 @@
 // Members of other releases read these bytes, and stores hold them. So no number here may change.
 
-import { expect } from 'chai';
 import { createHash } from 'node:crypto';
+import { expect } from 'chai';
 import { signBatch } from '../../../src/byzantine/certificates/attestation.ts';
 import { decodeCertificate, encodeCertificate } from '../../../src/byzantine/certificates/certificate.ts';
 import { decodeAccusation, encodeAccusation } from '../../../src/byzantine/channel/evidence-encoding.ts';
@@ -26,8 +26,8 @@ import type { Evidence } from '../../../src/byzantine/evidence.ts';
 import type { Proposal } from '../../../src/byzantine/proposal.ts';
 import { type NodeId, nodeId } from '../../../src/core/ids.ts';
 import { nodeHashes } from '../../../src/crypto/node.ts';
-import { Electorate, someDigest } from '../../support/votes/electorate.ts';
 import { statement, vote, x, y, z } from '../../support/votes/byzantine.ts';
+import { Electorate, someDigest } from '../../support/votes/electorate.ts';
 
 const zeros = (length: number): Uint8Array => new Uint8Array(length);
 const times = <T>(length: number, item: T): T[] => Array.from({ length }, () => item);

@@ -1,11 +1,11 @@
 import { expect } from 'chai';
-import { decodeReplies, encodeStreamMessage, type StreamReply, type StreamRequest } from '../../../src/wire/stream.ts';
+import type { VirtualSocket } from '../../../sim/clients/virtual-socket.ts';
 import { agentId, nodeId } from '../../../src/core/ids.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { encodeSessionCommand } from '../../../src/wire/commands.ts';
-import { submission } from '../../support/state/log.ts';
+import { decodeReplies, encodeStreamMessage, type StreamReply, type StreamRequest } from '../../../src/wire/stream.ts';
 import { MemoryCluster } from '../../support/api/memory-cluster.ts';
-import type { VirtualSocket } from '../../../sim/clients/virtual-socket.ts';
+import { submission } from '../../support/state/log.ts';
 
 /** A client written without the client library. */
 class RawClient {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { withoutLateProofs } from '../../../src/client/link/late-proofs.ts';
+import { withoutLateProofs } from '../../../src/client/link/http.ts';
 
 describe('client: proofs among events', () => {
   it("don't count if they have waited in a buffer", async () => {

@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import { expect } from 'chai';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { TaskHandler } from '../../../src/client/worker/handler.ts';
-import { createWorker } from '../../../src/client/worker/worker.ts';
 import type { WorkerOptions } from '../../../src/client/worker/worker-options.ts';
+import { createWorker } from '../../../src/client/worker/worker.ts';
 import { failure, QuorateError } from '../../../src/core/errors.ts';
 import { agentId, taskId } from '../../../src/core/ids.ts';
-import { submission } from '../../support/state/log.ts';
 import { MemoryCluster } from '../../support/api/memory-cluster.ts';
+import { submission } from '../../support/state/log.ts';
 
 describe('client: claims of a worker', () => {
   let cluster: MemoryCluster;

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { FatalTaskError, type TaskContext } from '../../../src/client/worker/handler.ts';
-import { createWorker } from '../../../src/client/worker/worker.ts';
 import type { WorkerOptions } from '../../../src/client/worker/worker-options.ts';
+import { createWorker } from '../../../src/client/worker/worker.ts';
 import { failure } from '../../../src/core/errors.ts';
 import { agentId, taskId } from '../../../src/core/ids.ts';
 import { maxTags } from '../../../src/state/bounds.ts';

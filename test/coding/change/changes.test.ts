@@ -3,12 +3,10 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import * as z from 'zod';
 import { createWorker } from '../../../src/client/index.ts';
+import { createChangeExecutor } from '../../../src/coding/change-executor.ts';
 import { changeSchema } from '../../../src/contract/coding/change.ts';
 import { shellDriver } from '../../../src/executor/drivers/shell.ts';
-import { createChangeExecutor } from '../../../src/coding/change-executor.ts';
 import { startOf } from '../../../src/process/process-list.ts';
-import { run } from '../../support/processes/run.ts';
-import { json, until } from '../../support/polling.ts';
 import {
   client,
   diffOf,
@@ -24,6 +22,8 @@ import {
   textIn,
   useWorkshop,
 } from '../../support/executor/workshop.ts';
+import { json, until } from '../../support/polling.ts';
+import { run } from '../../support/processes/run.ts';
 
 const savedSchema = z.object({ saved: z.object({ 'quorate.worker': z.object({ change: z.object({ commit: z.string() }) }) }) });
 /** Edits and hangs in its first run. A later one adds a line to what it finds. */

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
-import { withoutDirectives } from '../../../src/coding/change/directives.ts';
-import { commitMessage, inertMessage } from '../../../src/coding/change/messages.ts';
+import { commitMessage, inertMessage, withoutDirectives } from '../../../src/coding/change/messages.ts';
 import { SecretValues } from '../../../src/process/secret-values.ts';
 
 describe("executor: a tool's orders to a forge", () => {

@@ -1,7 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../../support/polling.ts';
 import {
   client,
   endOf,
@@ -14,6 +13,7 @@ import {
   textIn,
   useWorkshop,
 } from '../../support/executor/workshop.ts';
+import { until } from '../../support/polling.ts';
 
 describe('agent run --worktree: no task pays for its environment @slow', () => {
   useWorkshop();

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../../support/polling.ts';
 import {
   endOf,
   idOf,
@@ -14,6 +13,7 @@ import {
   textIn,
   useWorkshop,
 } from '../../support/executor/workshop.ts';
+import { until } from '../../support/polling.ts';
 
 describe('agent run --worktree: a change knows where it belongs @slow @soak', () => {
   useWorkshop();

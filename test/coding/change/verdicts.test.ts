@@ -2,7 +2,6 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../../support/polling.ts';
 import {
   client,
   endOf,
@@ -16,6 +15,7 @@ import {
   textIn,
   useWorkshop,
 } from '../../support/executor/workshop.ts';
+import { until } from '../../support/polling.ts';
 
 describe('agent run --worktree: a verdict is about the commit @slow @soak', () => {
   useWorkshop();

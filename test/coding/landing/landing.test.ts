@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../../support/polling.ts';
 import { client, diffOf, endOf, quorate, resultOf, shop, start, submit, useWorkshop } from '../../support/executor/workshop.ts';
+import { until } from '../../support/polling.ts';
 
 /** The payload is a shell command. With feedback, the tool runs `$ROOT/mend` instead, and keeps that feedback. */
 const tool = 'if [ -n "$QUORATE_FEEDBACK_FILE" ]; then cat "$QUORATE_FEEDBACK_FILE" >> $ROOT/feedback; sh $ROOT/mend; else sh; fi';

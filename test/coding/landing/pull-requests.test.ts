@@ -9,8 +9,8 @@ import { expect } from 'chai';
 import { ForgeHttp } from '../../../src/coding/forge/forge-http.ts';
 import { Forge } from '../../../src/coding/forge/forge.ts';
 import { repositoryUrlOf } from '../../../src/coding/forge/open-forge.ts';
-import { until, untilSlowly } from '../../support/polling.ts';
 import { client, outputOf, quorate, resultOf, shop, start, submitNight, useWorkshop } from '../../support/executor/workshop.ts';
+import { until, untilSlowly } from '../../support/polling.ts';
 import { startGitea } from './gitea.ts';
 import { GitHubMock } from './github.ts';
 

@@ -15,9 +15,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { SignInRelay } from '../../../src/coding/sandbox/sign-in-relay.ts';
 import { claude } from '../../../src/coding/tools/presets/claude.ts';
 import { removeLeftovers } from '../../../src/process/temporary-files.ts';
-import { SignInRelay } from '../../../src/coding/sandbox/sign-in-relay.ts';
 
 const signIn = (number: number) =>
   JSON.stringify({ claudeAiOauth: { accessToken: number === 0 ? '' : `token-${number}`, expiresAt: number } });

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { inheritedTrust } from '../../../src/coding/tools/presets/gemini-trust.ts';
+import { inheritedTrust } from '../../../src/coding/tools/presets/gemini.ts';
 
 describe("executor: Gemini CLI's trust in a worktree", () => {
   let HOME: string;

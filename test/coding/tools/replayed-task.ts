@@ -1,8 +1,8 @@
 import { AssertionError, expect } from 'chai';
 import { FatalTaskError, type TaskContext, type Usage, type WorkerTask, WorkerUnavailableError } from '../../../src/client/index.ts';
 import { Conversation, type ConversationParts } from '../../../src/coding/tools/conversation.ts';
-import type { Turn } from '../../../src/executor/drivers/driver.ts';
 import type { PresetChoice } from '../../../src/coding/tools/preset-run.ts';
+import type { Turn } from '../../../src/executor/drivers/driver.ts';
 import type { TaskCommand } from '../../../src/executor/drivers/task-command.ts';
 import { Checkpoint } from '../../../src/executor/execution/checkpoint.ts';
 import type { Execution } from '../../../src/executor/execution/execution.ts';

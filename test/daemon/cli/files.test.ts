@@ -1,8 +1,8 @@
-import { expect } from 'chai';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'chai';
 import { fillDirectory } from '../../../daemon/cli/files.ts';
 
 describe('daemon: a command that fills a directory', () => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { lendFile } from '../../../daemon/cli/lend-file.ts';
+import { lendFile } from '../../../daemon/cli/code-cache.ts';
 
 describe('daemon: a lent file', () => {
   const url = new URL(import.meta.url);

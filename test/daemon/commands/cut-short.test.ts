@@ -1,8 +1,8 @@
 import { createServer } from 'node:http';
 import { expect } from 'chai';
 import { localNode } from '../../support/api/local-node.ts';
-import { runWith } from '../../support/processes/run.ts';
 import { soundStatus } from '../../support/api/sound-status.ts';
+import { runWith } from '../../support/processes/run.ts';
 
 type Answer = readonly [status: number, body: unknown] | 'hang' | 'interrupt';
 

@@ -1,10 +1,10 @@
-import { expect } from 'chai';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { expect } from 'chai';
 import { executable } from '../../support/processes/executable.ts';
 import { freePorts } from '../../support/processes/ports.ts';
 import { run } from '../../support/processes/run.ts';

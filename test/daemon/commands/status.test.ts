@@ -1,7 +1,7 @@
 import { expect } from 'chai';
+import { soundStatus } from '../../support/api/sound-status.ts';
 import { run } from '../../support/processes/run.ts';
 import { fakeNode } from './fake-node.ts';
-import { soundStatus } from '../../support/api/sound-status.ts';
 
 describe('status --wait', () => {
   it('does not wait for nodes that refuse the token', async () => {

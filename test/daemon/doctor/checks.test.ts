@@ -12,9 +12,9 @@ import { runtimeCheck } from '../../../daemon/doctor/runtime-check.ts';
 import { openPorts, securityChecks } from '../../../daemon/doctor/security-checks.ts';
 import { freeRange } from '../../../daemon/node/addresses.ts';
 import { initCluster } from '../../../daemon/node/genesis.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 import { run } from '../../support/processes/run.ts';
 import { fakeNode } from '../commands/fake-node.ts';
-import { soundStatus } from '../../support/api/sound-status.ts';
 
 const names = ['node-1', 'node-2', 'node-3'];
 const members = names.map((name) => ({ nodeId: name, name, http: `http://${name}:7401`, peer: `${name}:7501`, voter: true }));

@@ -6,8 +6,8 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { run } from '../../support/processes/run.ts';
 import { soundStatus } from '../../support/api/sound-status.ts';
+import { run } from '../../support/processes/run.ts';
 
 describe('daemon: clocks of a cluster', () => {
   it('are compared also at a node that only --ca makes trusted', async () => {

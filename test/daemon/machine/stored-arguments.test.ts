@@ -2,8 +2,7 @@ import { mkdtempDisposableSync, mkdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect } from 'chai';
-import { presentArguments } from '../../../daemon/machine/stored-arguments.ts';
-import { DetachedWorker } from '../../../daemon/machine/workers.ts';
+import { DetachedWorker, presentArguments } from '../../../daemon/machine/workers.ts';
 
 describe("daemon: the arguments in a worker's stored plan", () => {
   for (const [stored, present] of [

@@ -1,7 +1,7 @@
-import { expect } from 'chai';
 import { mkdtemp, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'chai';
 import { CliError } from '../../../daemon/cli/errors.ts';
 import { nodeSettings } from '../../../daemon/node/config.ts';
 import { initCluster, parseGenesis, readGenesis } from '../../../daemon/node/genesis.ts';

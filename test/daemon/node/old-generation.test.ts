@@ -5,7 +5,7 @@ import { expect } from 'chai';
 const program = `
   import { constants, PerformanceObserver } from 'node:perf_hooks';
   import { setImmediate as nextTurn } from 'node:timers/promises';
-  import { limitOldGrowth } from '${import.meta.resolve('../../../daemon/node/old-generation.js')}';
+  import { limitOldGrowth } from '${import.meta.resolve('../../../daemon/node/optimiser.js')}';
   const objects = (length) => Array.from({ length }, (_, i) => ({ i, list: [i] }));
   const kept = [objects(500_000)];
   gc();

@@ -1,4 +1,3 @@
-import { expect } from 'chai';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
@@ -7,6 +6,8 @@ import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'chai';
+import { CliError } from '../../../daemon/cli/errors.ts';
 import {
   askRoster,
   callRoll,
@@ -20,9 +21,8 @@ import {
 import { askStanding } from '../../../daemon/node/succession.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
-import { signRoster } from '../../../src/node/members/signed-roster.ts';
 import { nodeId, type Roster } from '../../../src/index.ts';
-import { CliError } from '../../../daemon/cli/errors.ts';
+import { signRoster } from '../../../src/node/members/signed-roster.ts';
 
 const roster = (index: number): Roster => ({
   index,

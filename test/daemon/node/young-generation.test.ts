@@ -4,7 +4,7 @@ import { expect } from 'chai';
 
 const program = `
   import { setImmediate as nextTurn } from 'node:timers/promises';
-  import { limitYoungGeneration, semiSpaceBytes } from '${import.meta.resolve('../../../daemon/node/young-generation.js')}';
+  import { limitYoungGeneration, semiSpaceBytes } from '${import.meta.resolve('../../../daemon/node/optimiser.js')}';
   limitYoungGeneration();
   const kept = [];
   const sizes = [];

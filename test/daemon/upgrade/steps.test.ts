@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { permitKey, roundKey } from '../../../src/core/permit.ts';
 import { floorVersion, newestVersion } from '../../../src/state/versions.ts';
+import { soundStatus } from '../../support/api/sound-status.ts';
 import { run } from '../../support/processes/run.ts';
 import { type FakeNode, fakeNode } from '../commands/fake-node.ts';
-import { soundStatus } from '../../support/api/sound-status.ts';
 
 type Answers = Record<string, [number, unknown]>;
 

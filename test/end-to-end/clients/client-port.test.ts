@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { SeededRandom } from '../../../src/core/random.ts';
 import { encodeStreamMessage } from '../../../src/wire/stream.ts';
-import { firstSeed } from '../../support/seeds.ts';
 import { json, until } from '../../support/polling.ts';
 import { executable, inProcess } from '../../support/processes/executable.ts';
 import { freePorts } from '../../support/processes/ports.ts';
 import { ProcessCluster } from '../../support/processes/process-cluster.ts';
+import { firstSeed } from '../../support/seeds.ts';
 
 const requests = 100_000;
 const connections = 96;

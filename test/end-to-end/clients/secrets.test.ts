@@ -2,8 +2,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { createClient } from '../../../src/client/index.ts';
 import { askForSecret, putSecret, readSecret } from '../../../src/client/calls/sealing.ts';
+import { createClient } from '../../../src/client/index.ts';
 import { ClusterHttp } from '../../../src/client/link/http.ts';
 import { realSurroundings } from '../../../src/client/surroundings.ts';
 import { QuorateError } from '../../../src/core/errors.ts';

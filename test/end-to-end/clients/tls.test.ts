@@ -7,10 +7,10 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { exitCodes } from '../../../daemon/cli/errors.ts';
 import { createClient } from '../../../src/client/index.ts';
-import { runWith } from '../../support/processes/run.ts';
 import { until, untilSlowly } from '../../support/polling.ts';
 import { executable, inProcess } from '../../support/processes/executable.ts';
 import { freePorts } from '../../support/processes/ports.ts';
+import { runWith } from '../../support/processes/run.ts';
 
 describe('end to end: TLS at the client port', function () {
   this.timeout(60_000);

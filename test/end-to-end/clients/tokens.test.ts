@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient } from '../../../src/client/index.ts';
 import { createIdentity, loadIdentity } from '../../../src/transport/identity.ts';
-import { Electorate } from '../../support/votes/electorate.ts';
 import { json, until } from '../../support/polling.ts';
 import { executable, inProcess, quorate } from '../../support/processes/executable.ts';
 import { freePorts } from '../../support/processes/ports.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
 
 describe('end to end: a cluster that asks for tokens', function () {
   this.timeout(60_000);

@@ -4,10 +4,10 @@ import { expect } from 'chai';
 import { nodeId } from '../../../src/core/ids.ts';
 import type { LogChainStatus } from '../../../src/replica/audit/divergence.ts';
 import { openLevelStore } from '../../../src/storage/level-store.ts';
-import { save } from '../../support/storage.ts';
 import { json, putKey, until, untilSlowly } from '../../support/polling.ts';
 import { inProcess, servedCommand } from '../../support/processes/executable.ts';
 import { ProcessCluster } from '../../support/processes/process-cluster.ts';
+import { save } from '../../support/storage.ts';
 
 const text = new TextDecoder();
 

@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { Daemons } from '../../support/processes/daemons.ts';
 import { json, putKey, until, untilSlowly } from '../../support/polling.ts';
+import { Daemons } from '../../support/processes/daemons.ts';
 import { inProcess, servedCommand } from '../../support/processes/executable.ts';
 import { freePorts } from '../../support/processes/ports.ts';
 import { ProcessCluster } from '../../support/processes/process-cluster.ts';

@@ -7,11 +7,11 @@ import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../../src/client/client.ts';
 import { inspectSnapshot } from '../../../src/node/disk/snapshot-file.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
-import { run } from '../../support/processes/run.ts';
 import { json, posting, served, until, untilSlowly } from '../../support/polling.ts';
 import { executable, quorate, servedCommand } from '../../support/processes/executable.ts';
-import { freePorts } from '../../support/processes/ports.ts';
 import { makeLaterRelease } from '../../support/processes/later-release.ts';
+import { freePorts } from '../../support/processes/ports.ts';
+import { run } from '../../support/processes/run.ts';
 
 /** Writes continuously, and records which writes were acknowledged. */
 class Load {

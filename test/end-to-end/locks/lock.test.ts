@@ -6,8 +6,8 @@ import { text } from 'node:stream/consumers';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../../src/client/index.ts';
 import { factsOf, listProcesses } from '../../../src/process/process-list.ts';
-import { Cable } from '../../support/processes/cable.ts';
 import { servedCall, until } from '../../support/polling.ts';
+import { Cable } from '../../support/processes/cable.ts';
 import { executable } from '../../support/processes/executable.ts';
 import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';
 

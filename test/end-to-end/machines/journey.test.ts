@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
-import { type Host, Lan } from '../../support/processes/hosts.ts';
 import { until } from '../../support/polling.ts';
+import { type Host, Lan } from '../../support/processes/hosts.ts';
 
 const rows = ['1', '2', '3', '4', '5', '6'];
 

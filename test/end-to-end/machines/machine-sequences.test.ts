@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { SeededRandom } from '../../../src/core/random.ts';
-import { firstSeed } from '../../support/seeds.ts';
 import { type Host, Lan } from '../../support/processes/hosts.ts';
+import { firstSeed } from '../../support/seeds.ts';
 
 /** A machine as the test knows it, from the commands that it has run. */
 interface Machine {

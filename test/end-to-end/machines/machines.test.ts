@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { type Invitation, invitationText, readInvitation } from '../../../daemon/machine/invitation.ts';
-import { type Host, Lan } from '../../support/processes/hosts.ts';
 import { until } from '../../support/polling.ts';
+import { type Host, Lan } from '../../support/processes/hosts.ts';
 
 const changed = (line: string, fields: Partial<Invitation>) => `quorate join ${invitationText({ ...readInvitation(line), ...fields })}`;
 

@@ -6,11 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { createClient, createWorker, type QuorateClient, type TaskRecord } from '../../../src/client/index.ts';
-import { logTo, makeDirectory, removeDirectory } from '../../support/processes/daemon-logs.ts';
 import { until } from '../../support/polling.ts';
+import { logTo, makeDirectory, removeDirectory } from '../../support/processes/daemon-logs.ts';
 import { executable, inProcess } from '../../support/processes/executable.ts';
-import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';
 import { isAlive } from '../../support/processes/is-alive.ts';
+import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';
 
 const minuteMs = 60_000;
 const hourMs = 3_600_000;

@@ -8,10 +8,10 @@ import { expect } from 'chai';
 import { createAuthority, issueCertificate } from '../../../daemon/node/certificates.ts';
 import { secureFetch } from '../../../src/client/link/secure-fetch.ts';
 import { createClient, createWorker } from '../../../src/index.ts';
-import { runWith } from '../../support/processes/run.ts';
 import { json, until } from '../../support/polling.ts';
 import { freePorts } from '../../support/processes/ports.ts';
 import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';
+import { runWith } from '../../support/processes/run.ts';
 import { root, textOf } from './monitoring-files.ts';
 
 /** The shipped file with these nodes in its own region, none in the others, its ports on loopback, and no TLS. */

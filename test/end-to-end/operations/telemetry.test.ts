@@ -13,14 +13,14 @@ import * as z from 'zod';
 import { publicKeyOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { createClient, createWorker } from '../../../src/client/index.ts';
 import { verifySignature } from '../../../src/crypto/node.ts';
-import { runWith } from '../../support/processes/run.ts';
 import { dataOf, joinAs, modernAt } from '../../support/api/mcp-clients.ts';
 import { until } from '../../support/polling.ts';
 import { executable } from '../../support/processes/executable.ts';
 import { freePorts } from '../../support/processes/ports.ts';
 import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';
-import { alertRules, namesIn, panelQueries, run, scalingQueries } from './monitoring-files.ts';
+import { runWith } from '../../support/processes/run.ts';
 import { type ReceivedSpan, spansIn, WebReceiver } from '../../support/processes/web-receiver.ts';
+import { alertRules, namesIn, panelQueries, run, scalingQueries } from './monitoring-files.ts';
 
 const secret = Buffer.from('a secret of thirty-two bytes ...');
 const noticeSchema = z.object({ id: z.string(), node: z.string(), text: z.string(), data: z.record(z.string(), z.string()) });

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect } from 'chai';
 import { WorkerProcess } from '../../support/coding-tools/worker-process.ts';
-import { run, runWith } from '../../support/processes/run.ts';
 import { json, post, until } from '../../support/polling.ts';
 import { executable } from '../../support/processes/executable.ts';
 import { ProcessCluster } from '../../support/processes/process-cluster.ts';
+import { run, runWith } from '../../support/processes/run.ts';
 
 describe('end to end: quorate step', () => {
   let cluster: ProcessCluster;

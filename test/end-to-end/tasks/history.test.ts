@@ -2,9 +2,9 @@ import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient, createWorker } from '../../../src/client/index.ts';
+import { posting, putKey, served, until, untilSlowly } from '../../support/polling.ts';
 import { filesWith } from '../../support/processes/daemon-logs.ts';
 import { Daemons } from '../../support/processes/daemons.ts';
-import { posting, putKey, served, until, untilSlowly } from '../../support/polling.ts';
 import { inProcess, servedCommand } from '../../support/processes/executable.ts';
 import { freePorts } from '../../support/processes/ports.ts';
 import { ProcessCluster } from '../../support/processes/process-cluster.ts';

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createClient, createWorker, FatalTaskError } from '../../../src/client/index.ts';
-import { runWith } from '../../support/processes/run.ts';
 import { json, post, until } from '../../support/polling.ts';
 import { ProcessCluster, steady } from '../../support/processes/process-cluster.ts';
+import { runWith } from '../../support/processes/run.ts';
 
 describe('end to end: queues, gates and graphs', function () {
   this.timeout(120_000);

@@ -1,7 +1,7 @@
-import { expect } from 'chai';
 import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { expect } from 'chai';
 import { QuorateClient, type QuorateError, type VoteSubmission } from '../../../src/client/index.ts';
 import { realSurroundings } from '../../../src/client/surroundings.ts';
 import { json, post, posting, served, until } from '../../support/polling.ts';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { createClient, createWorker } from '../../../src/client/index.ts';
 import { factsOf } from '../../../src/process/process-list.ts';
-import { WorkerProcess } from '../../support/coding-tools/worker-process.ts';
 import { type LocalNode, localNode } from '../../support/api/local-node.ts';
+import { WorkerProcess } from '../../support/coding-tools/worker-process.ts';
 import { json, post, until } from '../../support/polling.ts';
 import { executable, inProcess } from '../../support/processes/executable.ts';
 

@@ -5,12 +5,12 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { createClient, type QuorateClient } from '../../../src/client/index.ts';
 import { startOf } from '../../../src/process/process-list.ts';
-import { WorkerProcess } from '../../support/coding-tools/worker-process.ts';
 import { type LocalNode, localNode } from '../../support/api/local-node.ts';
-import { run } from '../../support/processes/run.ts';
+import { WorkerProcess } from '../../support/coding-tools/worker-process.ts';
 import { Shop } from '../../support/executor/shop.ts';
-import { Cable } from '../../support/processes/cable.ts';
 import { until } from '../../support/polling.ts';
+import { Cable } from '../../support/processes/cable.ts';
+import { run } from '../../support/processes/run.ts';
 
 const begin = 'echo ran >> "$ROOT/$QUORATE_TASK_ID"';
 const awaitFile = (name: string): string => `until [ -e "$ROOT/${name}" ]; do sleep 0.2; done`;

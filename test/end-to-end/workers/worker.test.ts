@@ -7,10 +7,10 @@ import { expect } from 'chai';
 import * as z from 'zod';
 import { createClient, createWorker, FatalTaskError, type QuorateClient } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/core/errors.ts';
-import { run } from '../../support/processes/run.ts';
 import { json, post, posting, served, until } from '../../support/polling.ts';
 import { executable, servedCommand } from '../../support/processes/executable.ts';
 import { ProcessCluster } from '../../support/processes/process-cluster.ts';
+import { run } from '../../support/processes/run.ts';
 
 const codeOf = (error: unknown): string => (error instanceof QuorateError ? error.code : String(error));
 const healthy = z.object({ partition: z.object({ state: z.literal('healthy') }) });

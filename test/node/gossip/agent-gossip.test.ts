@@ -5,8 +5,8 @@ import type { GossipEntry, Sibling, WriterRole } from '../../../src/gossip/entry
 import { stampMs } from '../../../src/gossip/hybrid-clock.ts';
 import { Store } from '../../../src/gossip/store.ts';
 import { AgentGossip } from '../../../src/node/gossip/agent-gossip.ts';
-import { heartbeatSign, type SignOfLife } from '../../../src/replica/work/liveness.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
+import { heartbeatSign, type SignOfLife } from '../../../src/replica/work/liveness.ts';
 import { decodeAgentWord, encodeAgentWord } from '../../../src/wire/gossip.ts';
 
 const n1 = nodeId('id-1');

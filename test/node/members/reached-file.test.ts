@@ -1,7 +1,7 @@
-import { expect } from 'chai';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'chai';
 import { nodeId } from '../../../src/core/ids.ts';
 import { ReachedFile } from '../../../src/node/members/reached-file.ts';
 import { LogRecorder } from '../../support/transport.ts';

@@ -2,8 +2,8 @@ import { expect } from 'chai';
 import { defined } from '../../../src/core/assert.ts';
 import type { NodeId } from '../../../src/core/ids.ts';
 import { emptyPart } from '../../../src/partition/heal/heal-report.ts';
-import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame } from '../../../src/wire/partition.ts';
 import { placesOf } from '../../../src/wire/adverts.ts';
+import { decodePartitionFrame, encodePartitionFrame, type PartitionFrame } from '../../../src/wire/partition.ts';
 import { groups } from '../../support/partition.ts';
 import { PartitionNetwork } from './network.ts';
 

@@ -1,17 +1,17 @@
+import { LightSeals } from '../../../sim/gossip/light-seals.ts';
+import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { type NodeId, taskId } from '../../../src/core/ids.ts';
-import { SeededRandom } from '../../../src/core/random.ts';
-import { majority } from '../../../src/core/quorum.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
+import { majority } from '../../../src/core/quorum.ts';
+import { SeededRandom } from '../../../src/core/random.ts';
 import { Gossip } from '../../../src/gossip/gossip.ts';
 import type { GossipMessage } from '../../../src/gossip/messages.ts';
 import { Budgets } from '../../../src/intake/budgets.ts';
 import { Partition } from '../../../src/node/partition/partition.ts';
 import type { Entry } from '../../../src/raft/messages.ts';
-import { LightSeals } from '../../../sim/gossip/light-seals.ts';
-import { splitGossipOf } from './split-gossip.ts';
-import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
 import { isPartitionFrame } from '../../../src/wire/partition.ts';
 import { type Hears, nodes } from '../../support/partition.ts';
+import { splitGossipOf } from './split-gossip.ts';
 
 const tickMs = 20;
 const ping = new Uint8Array([0]);

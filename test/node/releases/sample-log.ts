@@ -1,14 +1,14 @@
 import { rowsLike } from '../../../sim/drill/rows.ts';
-import { nextConfiguration, successionAction } from '../../../src/byzantine/certificates/epoch-chain.ts';
 import { encodeCertificate } from '../../../src/byzantine/certificates/certificate.ts';
+import { nextConfiguration, successionAction } from '../../../src/byzantine/certificates/epoch-chain.ts';
 import { endOfVote, type GuardedAction } from '../../../src/byzantine/certificates/guard.ts';
-import { forLog } from '../../../src/node/votes/logged-vote-driver.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import type { EpochConfiguration } from '../../../src/byzantine/epoch.ts';
 import { defined } from '../../../src/core/assert.ts';
 import { agentId, type LogIndex, nodeId, taskId } from '../../../src/core/ids.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
 import { textOfBytes } from '../../../src/crypto/sealed-value.ts';
+import { forLog } from '../../../src/node/votes/logged-vote-driver.ts';
 import { encodeConfigurationChange } from '../../../src/raft/configuration-change.ts';
 import type { Entry } from '../../../src/raft/messages.ts';
 import { encodeRejoin } from '../../../src/raft/rejoin.ts';
@@ -18,10 +18,10 @@ import { newestVersion } from '../../../src/state/versions.ts';
 import { fenceOf } from '../../../src/tasks/task.ts';
 import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { encodeGuarded } from '../../../src/wire/guarded.ts';
-import { Electorate } from '../../support/votes/electorate.ts';
 import { registration, startTs, tokenCreation, revival } from '../../support/state/log.ts';
 import { openingOf } from '../../support/state/logged-votes.ts';
 import { settings, work } from '../../support/state/work-log.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
 import { applyLog, fiveMembers, founding, rules, seeds } from './reading.ts';
 
 /** With these limits the sample log also leaves a record of forgotten decisions. */

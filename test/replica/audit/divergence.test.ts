@@ -3,12 +3,12 @@ import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { type NodeId, nodeId } from '../../../src/core/ids.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
 import type { Budgets } from '../../../src/intake/budgets.ts';
-import { Divergence } from '../../../src/replica/audit/divergence.ts';
-import type { EventGap, NodeEvent } from '../../../src/replica/event-log.ts';
-import { nodeKeys, signHead } from '../../../src/replica/audit/log-head.ts';
-import { TrailCheck } from '../../../src/replica/audit/trail.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import type { Entry } from '../../../src/raft/messages.ts';
+import { Divergence } from '../../../src/replica/audit/divergence.ts';
+import { nodeKeys, signHead } from '../../../src/replica/audit/log-head.ts';
+import { TrailCheck } from '../../../src/replica/audit/trail.ts';
+import type { EventGap, NodeEvent } from '../../../src/replica/event-log.ts';
 import { decodeFrame, type SignedHead } from '../../../src/wire/frames.ts';
 import { contextOf } from '../support.ts';
 

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { type NodeId, nodeId } from '../../../src/core/ids.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
-import { newestVersion } from '../../../src/state/versions.ts';
 import { StateAudit } from '../../../src/replica/audit/state-audit.ts';
+import { newestVersion } from '../../../src/state/versions.ts';
 import { Log } from '../../support/state/log.ts';
 import { contextOf } from '../support.ts';
 

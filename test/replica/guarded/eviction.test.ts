@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { Answer } from '../../../src/core/errors.ts';
 import { nodeId } from '../../../src/core/ids.ts';
-import { members } from '../../../src/raft/configuration.ts';
 import type { MemberChange } from '../../../src/raft/configuration-change.ts';
+import { members } from '../../../src/raft/configuration.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { decodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';

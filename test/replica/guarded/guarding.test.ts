@@ -1,23 +1,23 @@
 import { expect } from 'chai';
 import { nextConfiguration, successionAction } from '../../../src/byzantine/certificates/epoch-chain.ts';
-import { encodeConfiguration } from '../../../src/byzantine/encoding/encoding.ts';
 import type { GuardedAction } from '../../../src/byzantine/certificates/guard.ts';
+import { encodeConfiguration } from '../../../src/byzantine/encoding/encoding.ts';
 import { peerIdOf } from '../../../src/byzantine/encoding/peer-id.ts';
 import { defined } from '../../../src/core/assert.ts';
+import type { Answer } from '../../../src/core/errors.ts';
 import { nodeId } from '../../../src/core/ids.ts';
 import { signingKey } from '../../../src/crypto/node.ts';
-import { CertificateGuard } from '../../../src/replica/guarded/certificate-guard.ts';
-import { exchangeOf } from '../../../src/replica/leader/changes.ts';
-import type { Answer } from '../../../src/core/errors.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
 import type { Configuration } from '../../../src/raft/messages.ts';
+import { CertificateGuard } from '../../../src/replica/guarded/certificate-guard.ts';
+import { exchangeOf } from '../../../src/replica/leader/changes.ts';
 import type { EpochRecord } from '../../../src/state/members.ts';
 import { sealKeyText } from '../../../src/state/secrets.ts';
-import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import type { SnapshotRecord } from '../../../src/state/snapshot/snapshot-fields.ts';
-import { decodeSnapshot, encodeSnapshot } from '../../../src/wire/snapshot.ts';
 import { encodeEntry } from '../../../src/wire/commands.ts';
+import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';
 import { pack } from '../../../src/wire/pack.ts';
+import { decodeSnapshot, encodeSnapshot } from '../../../src/wire/snapshot.ts';
 import { Cluster, deployment, rules } from './guarded-cluster.ts';
 
 /** The tag of simulated clusters. */

@@ -1,10 +1,10 @@
 import { expect } from 'chai';
-import { newestVersion } from '../../../src/state/versions.ts';
 import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
 import { Raft } from '../../../src/raft/raft.ts';
 import { Replica } from '../../../src/replica/replica.ts';
 import type { Command } from '../../../src/state/commands.ts';
 import { ClusterState } from '../../../src/state/state.ts';
+import { newestVersion } from '../../../src/state/versions.ts';
 import { emptyDisk, MemoryStore } from '../../../src/storage/memory-store.ts';
 import { decodeEntry } from '../../../src/wire/commands.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';

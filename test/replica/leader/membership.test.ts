@@ -1,12 +1,12 @@
 import { expect } from 'chai';
-import type { Raft } from '../../../src/raft/raft.ts';
+import type { Answer } from '../../../src/core/errors.ts';
 import { nodeId, type NodeId } from '../../../src/core/ids.ts';
+import type { ConfigurationChange, MemberChange } from '../../../src/raft/configuration-change.ts';
+import type { Configuration } from '../../../src/raft/messages.ts';
+import type { Raft } from '../../../src/raft/raft.ts';
 import type { NodeEvent } from '../../../src/replica/event-log.ts';
 import { exchangeOf } from '../../../src/replica/leader/changes.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
-import type { Answer } from '../../../src/core/errors.ts';
-import type { ConfigurationChange, MemberChange } from '../../../src/raft/configuration-change.ts';
-import type { Configuration } from '../../../src/raft/messages.ts';
 import { SimCluster } from '../../support/sim-cluster.ts';
 
 const change = (...changes: MemberChange[]): ConfigurationChange => ({ transition: 'auto', changes, context: '' });

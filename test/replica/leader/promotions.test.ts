@@ -1,10 +1,10 @@
 import { expect } from 'chai';
 import type { GuardedAction } from '../../../src/byzantine/certificates/guard.ts';
+import { silentLogger } from '../../../src/core/logger.ts';
 import { nodeHashes } from '../../../src/crypto/node.ts';
 import { Promotions } from '../../../src/replica/leader/promotions.ts';
 import { adding } from '../../support/votes/changes.ts';
 import { VoteNetwork } from '../../support/votes/vote-network.ts';
-import { silentLogger } from '../../../src/core/logger.ts';
 
 const action = adding(5);
 const other = adding(6);

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { rowsLike } from '../../../sim/drill/rows.ts';
 import { taskId } from '../../../src/core/ids.ts';
-import { SnapshotValidator } from '../../../src/replica/liars/snapshot-validator.ts';
 import { restoreForeign } from '../../../src/replica/liars/contradictions.ts';
+import { SnapshotValidator } from '../../../src/replica/liars/snapshot-validator.ts';
 import type { SnapshotRecord, SnapshotValue } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { newestVersion } from '../../../src/state/versions.ts';

@@ -1,13 +1,13 @@
 import { expect } from 'chai';
-import { openGuard } from '../../../sim/world/open-guard.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
-import type { Clock } from '../../../src/core/clock.ts';
+import { openGuard } from '../../../sim/world/world.ts';
 import { type NodeId, nodeId, type Term } from '../../../src/core/ids.ts';
-import { configurationOf } from '../../../src/raft/configuration.ts';
+import type { Clock } from '../../../src/core/time.ts';
 import { encodeConfigurationChange, type MemberChange } from '../../../src/raft/configuration-change.ts';
+import { configurationOf } from '../../../src/raft/configuration.ts';
 import type { RaftMessage } from '../../../src/raft/messages.ts';
-import { MessageValidator } from '../../../src/replica/liars/message-validator.ts';
 import { ElectionProofs, permitMessage } from '../../../src/replica/liars/election-proofs.ts';
+import { MessageValidator } from '../../../src/replica/liars/message-validator.ts';
 import type { Election } from '../../../src/wire/frames.ts';
 import { contextOf } from '../support.ts';
 

@@ -1,20 +1,20 @@
 import { expect } from 'chai';
-import { openGuard } from '../../../sim/world/open-guard.ts';
 import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
+import { openGuard } from '../../../sim/world/world.ts';
 import { type NodeId, nodeId, type Term } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
-import { changeConfiguration, configurationOf } from '../../../src/raft/configuration.ts';
 import { encodeConfigurationChange, type MemberChange } from '../../../src/raft/configuration-change.ts';
+import { changeConfiguration, configurationOf } from '../../../src/raft/configuration.ts';
 import type { AppendEntries, Entry, InstallSnapshot } from '../../../src/raft/messages.ts';
-import { MessageValidator } from '../../../src/replica/liars/message-validator.ts';
-import { ElectionProofs } from '../../../src/replica/liars/election-proofs.ts';
 import { CertificateGuard } from '../../../src/replica/guarded/certificate-guard.ts';
+import { ElectionProofs } from '../../../src/replica/liars/election-proofs.ts';
+import { MessageValidator } from '../../../src/replica/liars/message-validator.ts';
 import type { SnapshotRecord } from '../../../src/state/snapshot/snapshot-fields.ts';
 import { newestVersion } from '../../../src/state/versions.ts';
 import { encodeEntry } from '../../../src/wire/commands.ts';
 import { encodeSnapshot } from '../../../src/wire/snapshot.ts';
-import { contextOf } from '../support.ts';
 import { rules } from '../guarded/guarded-cluster.ts';
+import { contextOf } from '../support.ts';
 
 const [self, leader, third, learner] = ['n1', 'n2', 'n3', 'n4'].map(nodeId) as [NodeId, NodeId, NodeId, NodeId];
 const three = configurationOf([self, leader, third]);

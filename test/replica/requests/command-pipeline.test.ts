@@ -4,10 +4,9 @@ import { type NodeId, taskId } from '../../../src/core/ids.ts';
 import { SeededRandom } from '../../../src/core/random.ts';
 import type { Role } from '../../../src/raft/status.ts';
 import type { Command } from '../../../src/state/commands.ts';
-import type { CommandResult } from '../../../src/state/results.ts';
 import { Flaw } from '../../../src/state/field.ts';
+import type { CommandResult } from '../../../src/state/results.ts';
 import { decodeEntry, decodeSessionCommand, encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
-
 import { bytesOf, inSession, Node, opening, other, put, third, unnumbered } from './piped-node.ts';
 
 describe('replica: the way of commands into the log', () => {

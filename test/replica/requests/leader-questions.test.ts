@@ -6,8 +6,8 @@ import { priceOf, prices } from '../../../src/intake/budgets.ts';
 import { readFrame } from '../../../src/replica/read-frame.ts';
 import { LeaderQuestions } from '../../../src/replica/requests/leader-questions.ts';
 import { decodeFrame } from '../../../src/wire/frames.ts';
-import type { Question } from '../../../src/wire/questions.ts';
 import { maxFrameBytes } from '../../../src/wire/limits.ts';
+import type { Question } from '../../../src/wire/questions.ts';
 import { Log, registration, tokenCreation } from '../../support/state/log.ts';
 import { contextOf } from '../support.ts';
 

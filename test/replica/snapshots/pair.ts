@@ -1,7 +1,7 @@
 import { type NodeId, nodeId } from '../../../src/core/ids.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
-import { Replica } from '../../../src/replica/replica.ts';
 import type { ReplicaOptions } from '../../../src/replica/replica-options.ts';
+import { Replica } from '../../../src/replica/replica.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { emptyDisk, MemoryStore } from '../../../src/storage/memory-store.ts';
 import { damaged, StorageError } from '../../../src/storage/storage-error.ts';

@@ -1,11 +1,11 @@
 import { expect } from 'chai';
 import { assert } from '../../../src/core/assert.ts';
+import type { Answer } from '../../../src/core/errors.ts';
 import { agentId, nodeId, taskId } from '../../../src/core/ids.ts';
 import { Claims, type HandedTask, type ClaimRequest } from '../../../src/replica/work/claims.ts';
 import { Deliveries } from '../../../src/replica/work/deliveries.ts';
 import { Dispatch } from '../../../src/replica/work/dispatch.ts';
 import { Liveness } from '../../../src/replica/work/liveness.ts';
-import type { Answer } from '../../../src/core/errors.ts';
 import type { Command, CommandOf } from '../../../src/state/commands.ts';
 import { maxReturns } from '../../../src/tasks/limits.ts';
 import { decodeFrame, encodeFrame } from '../../../src/wire/frames.ts';

@@ -6,9 +6,9 @@ import type { Agent } from '../../../src/registry/agent.ts';
 import { beatReply, HeartbeatRelay } from '../../../src/replica/work/heartbeat-relay.ts';
 import { encodeFrame, type Frame } from '../../../src/wire/frames.ts';
 import type { Report } from '../../../src/wire/questions.ts';
+import { SimCluster } from '../../support/sim-cluster.ts';
 import { a1, Log, registration, submission } from '../../support/state/log.ts';
 import { contextOf } from '../support.ts';
-import { SimCluster } from '../../support/sim-cluster.ts';
 
 /** Three nodes, and an agent that sends heartbeats to a follower. */
 class BeatingCluster extends SimCluster {

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { agentId, nodeId } from '../../../src/core/ids.ts';
+import type { Agent } from '../../../src/registry/agent.ts';
 import { HeardPeers } from '../../../src/replica/heard-peers.ts';
 import { heartbeatSign, Liveness } from '../../../src/replica/work/liveness.ts';
-import type { Agent } from '../../../src/registry/agent.ts';
 
 const n1 = nodeId('n1');
 const n2 = nodeId('n2');

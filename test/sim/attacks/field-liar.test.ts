@@ -1,9 +1,15 @@
 import { expect } from 'chai';
+import { CliError } from '../../../daemon/cli/errors.ts';
+import { parseRoster } from '../../../daemon/node/roster.ts';
+import { FieldLiar, type Twisted } from '../../../sim/attacks/field-liar.ts';
+import { edgesOf, fieldsOf, highest, withField } from '../../../sim/attacks/fields.ts';
+import { openFrame } from '../../../sim/attacks/protocols.ts';
+import { macKeyOf, simulatedHashes, simulatedVerify } from '../../../sim/world/vote-keys.ts';
 import { memberCrypto } from '../../../src/byzantine/certificates/member-crypto.ts';
 import { decodeVoteFrame } from '../../../src/byzantine/channel/frame.ts';
 import { unpackRecords } from '../../../src/byzantine/channel/records.ts';
 import { defined } from '../../../src/core/assert.ts';
-import { maxSnapshotChunks } from '../../../src/wire/limits.ts';
+import { nodeId } from '../../../src/core/ids.ts';
 import { SeededRandom } from '../../../src/core/random.ts';
 import { AddressBook } from '../../../src/node/members/address-book.ts';
 import { configurationOf } from '../../../src/raft/configuration.ts';
@@ -11,13 +17,7 @@ import { messageTypes } from '../../../src/raft/messages.ts';
 import { isSigned } from '../../../src/replica/audit/log-head.ts';
 import { MemberTable } from '../../../src/state/members.ts';
 import { decodeFrame } from '../../../src/wire/frames.ts';
-import { FieldLiar, type Twisted } from '../../../sim/attacks/field-liar.ts';
-import { edgesOf, fieldsOf, highest, withField } from '../../../sim/attacks/fields.ts';
-import { openFrame } from '../../../sim/attacks/protocols.ts';
-import { macKeyOf, simulatedHashes, simulatedVerify } from '../../../sim/world/vote-keys.ts';
-import { parseRoster } from '../../../daemon/node/roster.ts';
-import { CliError } from '../../../daemon/cli/errors.ts';
-import { nodeId } from '../../../src/core/ids.ts';
+import { maxSnapshotChunks } from '../../../src/wire/limits.ts';
 import { ballotFrame, configuration, macKey, sender, trueFrames } from './true-frames.ts';
 
 function fieldsIn(bytes: Uint8Array) {

@@ -1,3 +1,6 @@
+import type { Sender } from '../../../sim/attacks/protocols.ts';
+import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
+import { simulatedHashes as hashes, voteKeysOf } from '../../../sim/world/vote-keys.ts';
 import { firstStatement } from '../../../src/byzantine/agreement/statement.ts';
 import { type Signable, signBatch } from '../../../src/byzantine/certificates/attestation.ts';
 import { encodeCertificate } from '../../../src/byzantine/certificates/certificate.ts';
@@ -13,6 +16,7 @@ import { concatBytes } from '../../../src/core/bytes.ts';
 import { counterOf } from '../../../src/gossip/dot.ts';
 import type { GossipMessage } from '../../../src/gossip/messages.ts';
 import { encodeConfigurationChange } from '../../../src/raft/configuration-change.ts';
+import { encodeAdvert } from '../../../src/wire/adverts.ts';
 import { encodeBroadcast } from '../../../src/wire/broadcast.ts';
 import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { encodeFrame } from '../../../src/wire/frames.ts';
@@ -21,10 +25,6 @@ import { encodeAgentWord, encodeBatchFrame, encodeGossip } from '../../../src/wi
 import { encodeGuarded } from '../../../src/wire/guarded.ts';
 import { encodeOutput } from '../../../src/wire/output.ts';
 import { encodePartitionFrame } from '../../../src/wire/partition.ts';
-import { encodeAdvert } from '../../../src/wire/adverts.ts';
-import type { Sender } from '../../../sim/attacks/protocols.ts';
-import { simulatedKeys } from '../../../sim/world/simulated-keys.ts';
-import { simulatedHashes as hashes, voteKeysOf } from '../../../sim/world/vote-keys.ts';
 import { frames } from '../../support/wire/sample-frames.ts';
 import { frames as partitionFrames, n1, n2, n3, places } from '../../support/wire/sample-partition-frames.ts';
 

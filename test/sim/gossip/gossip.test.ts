@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { SeededRandom } from '../../../src/core/random.ts';
 import { drawGossipPlan } from '../../../sim/gossip/gossip-plan.ts';
 import { runGossip } from '../../../sim/gossip/run-gossip.ts';
 import { runSpread } from '../../../sim/gossip/spread-run.ts';
+import { SeededRandom } from '../../../src/core/random.ts';
 import { rarelyEvaluated } from '../long/evaluation-floors.ts';
 
 const seeds = (from: number, count: number): number[] => Array.from({ length: count }, (_, i) => from + i);

@@ -1,28 +1,7 @@
 import { expect } from 'chai';
-import { agentId, taskId } from '../../../src/core/ids.ts';
-import { emptyBytes } from '../../../src/core/bytes.ts';
-import { nobleHashes } from '../../support/votes/noble.ts';
-import { type ChainHead, genesisChain, LogChain } from '../../../src/replica/audit/log-chain.ts';
-import { configurationOf } from '../../../src/raft/configuration.ts';
-import type { Entry, SnapshotMeta } from '../../../src/raft/messages.ts';
-import { encodeRejoin } from '../../../src/raft/rejoin.ts';
-import type { StateEvent } from '../../../src/tasks/events.ts';
-import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
-import { ClusterState } from '../../../src/state/state.ts';
-import type { TaskState } from '../../../src/tasks/task.ts';
-import { allInvariants, Canary } from '../../../sim/invariants/all.ts';
-import { RecoveredFencesAreHigher } from '../../../sim/invariants/recovery.ts';
 import { forgedSeq } from '../../../sim/attacks/lies.ts';
-import { AnsweredInTime, Dedupe, OwnSessions, UnknownHasAReason } from '../../../sim/invariants/requests.ts';
-import {
-  AttemptsAreTried,
-  HealsInTime,
-  NoWarningWithoutAFault,
-  StartsInTime,
-  WinnersAreFollowed,
-} from '../../../sim/invariants/service-quality.ts';
+import { allInvariants, Canary } from '../../../sim/invariants/all.ts';
 import { AppliedIsCommitted, CommitNeverGoesBack, CommitsOwnTerm, CommittedIsDurable } from '../../../sim/invariants/commits.ts';
-import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching, LogTimeIsSound } from '../../../sim/invariants/log.ts';
 import { DurableBeforeAcknowledged, DurableSurvives, LostDisksStayOut, SnapshotKeepsTheLog } from '../../../sim/invariants/durability.ts';
 import {
   ElectionSafety,
@@ -35,13 +14,34 @@ import {
   TransfersAreWanted,
 } from '../../../sim/invariants/elections.ts';
 import { LeasesHold } from '../../../sim/invariants/leases.ts';
+import { ChainIsOfTheLog, LeaderAppendOnly, LogMatching, LogTimeIsSound } from '../../../sim/invariants/log.ts';
 import { MembershipOverlap, OneChangeAhead, OwnConfiguration } from '../../../sim/invariants/membership.ts';
+import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from '../../../sim/invariants/peers.ts';
 import { NoStaleRead, ReadsMatchLog } from '../../../sim/invariants/reads.ts';
+import { RecoveredFencesAreHigher } from '../../../sim/invariants/recovery.ts';
+import { AnsweredInTime, Dedupe, OwnSessions, UnknownHasAReason } from '../../../sim/invariants/requests.ts';
+import {
+  AttemptsAreTried,
+  HealsInTime,
+  NoWarningWithoutAFault,
+  StartsInTime,
+  WinnersAreFollowed,
+} from '../../../sim/invariants/service-quality.ts';
 import { AuditsAgree, SameLogSameState, SnapshotMatchesLog, StateMachineSafety } from '../../../sim/invariants/state.ts';
 import { AttemptsAreLimited, CompletedOnce, FencesRise, OneHolderPerFence, TaskNeverLost } from '../../../sim/invariants/tasks.ts';
-import { HealedMeansEqual, NoFalseBlame, NoFalseLoss } from '../../../sim/invariants/peers.ts';
 import { Violation } from '../../../sim/violation.ts';
+import { emptyBytes } from '../../../src/core/bytes.ts';
+import { agentId, taskId } from '../../../src/core/ids.ts';
+import { configurationOf } from '../../../src/raft/configuration.ts';
+import type { Entry, SnapshotMeta } from '../../../src/raft/messages.ts';
+import { encodeRejoin } from '../../../src/raft/rejoin.ts';
+import { type ChainHead, genesisChain, LogChain } from '../../../src/replica/audit/log-chain.ts';
+import { ClusterState } from '../../../src/state/state.ts';
+import type { StateEvent } from '../../../src/tasks/events.ts';
+import type { TaskState } from '../../../src/tasks/task.ts';
+import { encodeEntry, encodeSessionCommand } from '../../../src/wire/commands.ts';
 import { Log, registration, submission } from '../../support/state/log.ts';
+import { nobleHashes } from '../../support/votes/noble.ts';
 import { answerAgain, executeAgainAfter, readAfterAnswer, rejectVoteFor, stayUpLate, unseatAfter, voteAfter, watch } from './promises.ts';
 import {
   appliedCommand,

@@ -1,15 +1,15 @@
-import { nodeId, type LogIndex, type NodeId, type Term } from '../../../src/core/ids.ts';
-import { configurationOf } from '../../../src/raft/configuration.ts';
-import type { ChainHead } from '../../../src/replica/audit/log-chain.ts';
-import type { AppendEntriesResponse, Configuration, Entry, HardState, RequestVoteResponse } from '../../../src/raft/messages.ts';
-import type { Role } from '../../../src/raft/status.ts';
-import type { StoredState } from '../../../src/storage/store.ts';
-import type { Command } from '../../../src/state/commands.ts';
-import type { CommandResult } from '../../../src/state/results.ts';
-import type { StateEvent } from '../../../src/tasks/events.ts';
 import { AgreedLog } from '../../../sim/invariants/agreed-log.ts';
 import { Disk } from '../../../sim/invariants/disk.ts';
 import type { AppliedCommand, Facts, NodeView } from '../../../sim/invariants/invariant.ts';
+import { nodeId, type LogIndex, type NodeId, type Term } from '../../../src/core/ids.ts';
+import { configurationOf } from '../../../src/raft/configuration.ts';
+import type { AppendEntriesResponse, Configuration, Entry, HardState, RequestVoteResponse } from '../../../src/raft/messages.ts';
+import type { Role } from '../../../src/raft/status.ts';
+import type { ChainHead } from '../../../src/replica/audit/log-chain.ts';
+import type { Command } from '../../../src/state/commands.ts';
+import type { CommandResult } from '../../../src/state/results.ts';
+import type { StoredState } from '../../../src/storage/store.ts';
+import type { StateEvent } from '../../../src/tasks/events.ts';
 
 export const n1 = nodeId('n1');
 export const n2 = nodeId('n2');

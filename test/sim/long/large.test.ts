@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import type { NodeId } from '../../../src/core/ids.ts';
 import { LargeWorld, type LinkNews } from '../../../sim/gossip/large-world.ts';
 import { runLarge } from '../../../sim/gossip/run-large.ts';
+import type { NodeId } from '../../../src/core/ids.ts';
 import { rarelyEvaluated } from './evaluation-floors.ts';
 
 const down = (world: LargeWorld): readonly LinkNews[] => world.news.filter(({ state }) => state === 'down');

@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { expect } from 'chai';
-import { run, type RunResult } from '../../../sim/run.ts';
 import { drawPlan } from '../../../sim/plan/draw-plan.ts';
 import { drawRegionsPlan } from '../../../sim/plan/draw-regions.ts';
 import { calmPlan } from '../../../sim/plan/plan.ts';
+import { run, type RunResult } from '../../../sim/run.ts';
 import { World } from '../../../sim/world/world.ts';
 
 const random = (seed: number, nodes: number, faultyMs: number): RunResult =>

@@ -1,11 +1,11 @@
 import { expect } from 'chai';
-import { drawPlan } from '../../../sim/plan/draw-plan.ts';
 import { drawHtml } from '../../../sim/picture/html.ts';
 import { Recorder, type Recording, recordingOf } from '../../../sim/picture/recording.ts';
-import type { Mark } from '../../../sim/trace.ts';
 import { partitionsOf, pausesOf, spansOf } from '../../../sim/picture/spans.ts';
 import { drawSvg } from '../../../sim/picture/svg.ts';
+import { drawPlan } from '../../../sim/plan/draw-plan.ts';
 import { run } from '../../../sim/run.ts';
+import type { Mark } from '../../../sim/trace.ts';
 
 const mark = (atUs: number, kind: string, node: number, x = 0, y = 0): Mark => ({ atUs, kind, node, x, y });
 

@@ -1,3 +1,6 @@
+import { EventQueue } from '../../../sim/event-queue.ts';
+import { VirtualDisk } from '../../../sim/storage/virtual-disk.ts';
+import { VirtualEngine } from '../../../sim/storage/virtual-engine.ts';
 import { SeededRandom } from '../../../src/core/random.ts';
 import type { Entry, HardState } from '../../../src/raft/messages.ts';
 import type { StorageEngine } from '../../../src/storage/engine.ts';
@@ -5,9 +8,6 @@ import { openStore } from '../../../src/storage/opening.ts';
 import { call, type Routine, runRoutine } from '../../../src/storage/routine.ts';
 import { Damage } from '../../../src/storage/storage-error.ts';
 import type { RaftStore, VoteChange, VoteStore } from '../../../src/storage/store.ts';
-import { EventQueue } from '../../../sim/event-queue.ts';
-import { VirtualDisk } from '../../../sim/storage/virtual-disk.ts';
-import { VirtualEngine } from '../../../sim/storage/virtual-engine.ts';
 import { entry, identity, meta, n1 } from '../../support/storage.ts';
 
 /** The expected contents of a store. */

@@ -1,16 +1,16 @@
 import { expect } from 'chai';
-import { Agreement, SoundCertificate } from '../../../sim/votes/invariants/decisions.ts';
+import { Violation } from '../../../sim/violation.ts';
 import { voteInvariants } from '../../../sim/votes/invariants/all.ts';
+import { Agreement, SoundCertificate } from '../../../sim/votes/invariants/decisions.ts';
 import type { VoteInvariant } from '../../../sim/votes/invariants/invariant.ts';
 import { OwnEpoch } from '../../../sim/votes/invariants/members.ts';
-import { Violation } from '../../../sim/violation.ts';
-import { emptyVoteState, type DurableVoteState } from '../../../src/byzantine/ready.ts';
 import { inView, type Statement } from '../../../src/byzantine/agreement/statement.ts';
-import { split, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { maxWitnesses } from '../../../src/byzantine/agreement/witnesses.ts';
+import { split, type Witness } from '../../../src/byzantine/ballots/witness.ts';
+import { emptyVoteState, type DurableVoteState } from '../../../src/byzantine/ready.ts';
 import { nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
-import { Electorate } from '../../support/votes/electorate.ts';
 import { proposalFacts, Signing, statement, x, y } from '../../support/votes/byzantine.ts';
+import { Electorate } from '../../support/votes/electorate.ts';
 
 const sign = new Signing();
 const electorate = new Electorate(4);

@@ -1,27 +1,27 @@
 import { promiseHooks } from 'node:v8';
+import { VirtualSocket } from '../../../sim/clients/virtual-socket.ts';
+import { EventQueue } from '../../../sim/event-queue.ts';
 import { ClientConnection, type StreamService } from '../../../src/api/stream/connection.ts';
-import { type StreamLimits, streamLimitsOf } from '../../../src/intake/stream-limits.ts';
 import { QuorateClient } from '../../../src/client/client.ts';
 import type { Surroundings } from '../../../src/client/surroundings.ts';
 import type { ClientOptions } from '../../../src/client/types.ts';
-import type { Timers } from '../../../src/core/clock.ts';
 import { failure, type FailureCode, QuorateError } from '../../../src/core/errors.ts';
 import { type AgentId, nodeId } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
+import type { Timers } from '../../../src/core/time.ts';
+import { type StreamLimits, streamLimitsOf } from '../../../src/intake/stream-limits.ts';
 import { CellDirectory } from '../../../src/node/members/cell-directory.ts';
 import type { BeatCommand, Interruption, NodeStatus } from '../../../src/node/service.ts';
 import { waitUntil } from '../../../src/node/waits.ts';
 import { LockServer } from '../../../src/node/work/lock-server.ts';
 import type { Agent } from '../../../src/registry/agent.ts';
-import { handedLength, textsOf } from '../../../src/tasks/handed-texts.ts';
 import { claimed, type HandedTask, type ClaimRequest } from '../../../src/replica/work/claims.ts';
-import type { CommandResult } from '../../../src/state/results.ts';
 import { type Command, commandsIn, type SessionCommand } from '../../../src/state/commands.ts';
-import type { StateEvent } from '../../../src/tasks/events.ts';
-import { isHeld, type Task } from '../../../src/tasks/task.ts';
+import type { CommandResult } from '../../../src/state/results.ts';
 import { ClusterState } from '../../../src/state/state.ts';
-import { VirtualSocket } from '../../../sim/clients/virtual-socket.ts';
-import { EventQueue } from '../../../sim/event-queue.ts';
+import type { StateEvent } from '../../../src/tasks/events.ts';
+import { handedLength, textsOf } from '../../../src/tasks/handed-texts.ts';
+import { isHeld, type Task } from '../../../src/tasks/task.ts';
 
 /** The client port of one node: the production stream, over a state that all nodes of the cluster share. */
 export class MemoryNode {

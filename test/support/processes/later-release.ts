@@ -32,7 +32,7 @@ export function makeLaterRelease(directory: string, release = new ReleaseCopy())
     ['    deleteSecret,\n', '    deleteSecret,\n    appendKey,\n'],
     ['import { putKey }', 'import { appendKey, putKey }'],
   );
-  release.edit('dist/src/core/link-versions.js', ['linkVersions = [2];', 'linkVersions = [3, 2];']);
+  release.edit('dist/src/core/links.js', ['linkVersions = [2];', 'linkVersions = [3, 2];']);
   release.edit(
     'dist/src/wire/frames.js',
     ['...frameFields(frame)]', "...frameFields(frame), ...(link > 2 ? ['later'] : [])]"],

@@ -1,7 +1,7 @@
-import { createProgram } from '../../../daemon/program.ts';
 import { bareContext, type Context } from '../../../daemon/cli/context.ts';
 import { reportFailure } from '../../../daemon/cli/report.ts';
-import { anySignal } from '../../../src/core/any-signal.ts';
+import { createProgram } from '../../../daemon/program.ts';
+import { anySignal } from '../../../src/core/abort-signals.ts';
 
 export interface Ended {
   readonly code: number;

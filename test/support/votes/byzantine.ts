@@ -1,10 +1,10 @@
-import type { Statement } from '../../../src/byzantine/agreement/statement.ts';
-import { firstStatement } from '../../../src/byzantine/agreement/statement.ts';
 import { LightCrypto } from '../../../sim/votes/light-crypto.ts';
 import { proposalNumber } from '../../../sim/votes/light-crypto.ts';
-import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
+import type { Statement } from '../../../src/byzantine/agreement/statement.ts';
+import { firstStatement } from '../../../src/byzantine/agreement/statement.ts';
 import { bitmapOf, type ProposalFacts, type SignedBallot, type SignedExpiry } from '../../../src/byzantine/ballots/ballot.ts';
 import { digest } from '../../../src/byzantine/digest.ts';
+import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
 
 export const x = digest('a'.repeat(64));
 export const y = digest('b'.repeat(64));

@@ -1,19 +1,19 @@
 import { Authenticator } from '../../../src/byzantine/channel/authenticator.ts';
-import { type BallotEvent, eventsOf, type VoteRequest, type VoteView } from '../../../src/voting/vote-views.ts';
-import type { EpochConfiguration, MemberIndex } from '../../../src/byzantine/epoch.ts';
 import { isAnnouncement } from '../../../src/byzantine/channel/key-announcement.ts';
 import { encodeRecord, type FrameRecord, packRecords, unpackRecords } from '../../../src/byzantine/channel/records.ts';
-import { createAgreementKey, nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
+import type { EpochConfiguration, MemberIndex } from '../../../src/byzantine/epoch.ts';
 import { defined } from '../../../src/core/assert.ts';
 import type { Failure } from '../../../src/core/errors.ts';
 import type { NodeId } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
+import { createAgreementKey, nodeHashes, verifySignature } from '../../../src/crypto/node.ts';
 import { Budgets } from '../../../src/intake/budgets.ts';
-import { VoteEpochs } from '../../../src/voting/vote-epochs.ts';
-import type { Voting } from '../../../src/voting/voting.ts';
 import type { VoteChange, VoteRecord } from '../../../src/storage/store.ts';
-import { Electorate } from './electorate.ts';
+import { VoteEpochs } from '../../../src/voting/vote-epochs.ts';
+import { type BallotEvent, eventsOf, type VoteRequest, type VoteView } from '../../../src/voting/vote-views.ts';
+import type { Voting } from '../../../src/voting/voting.ts';
 import { newcomers } from './changes.ts';
+import { Electorate } from './electorate.ts';
 
 const tickMs = 20;
 /** More jobs than any test has between two ticks. */

@@ -1,7 +1,7 @@
 import { nodeId, taskId } from '../../../src/core/ids.ts';
 import { emptyPart, type HealReport } from '../../../src/partition/heal/heal-report.ts';
-import type { PartitionFrame } from '../../../src/wire/partition.ts';
 import { placesOf } from '../../../src/wire/adverts.ts';
+import type { PartitionFrame } from '../../../src/wire/partition.ts';
 
 // One frame of each kind of the watch over partitions.
 

@@ -1,7 +1,7 @@
-import { expect } from 'chai';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
+import { expect } from 'chai';
 import { DirectConnections } from '../../../src/transport/direct.ts';
 import { maxLinkFrameBytes } from '../../../src/transport/framing.ts';
 import type { Identity } from '../../../src/transport/identity.ts';

@@ -1,8 +1,8 @@
+import { once } from 'node:events';
+import { connect } from 'node:net';
 import { expect } from 'chai';
 import { createLibp2p } from 'libp2p';
 import type { Libp2p } from 'libp2p';
-import { once } from 'node:events';
-import { connect } from 'node:net';
 import { FrameReader, frameHeaderBytes, maxLinkFrameBytes } from '../../../src/transport/framing.ts';
 import { type Connection, libp2pSettings, peerProtocols, type Stream, toMultiaddr } from '../../../src/transport/libp2p-settings.ts';
 import { Cluster, clusterId, eventually, newSeats, patterned } from '../../support/transport.ts';

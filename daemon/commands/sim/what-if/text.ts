@@ -1,5 +1,5 @@
 import type { Spread } from '../../../../sim/what-if/figures.ts';
-import { secondsText } from '../../../../src/core/words.ts';
+import { secondsText } from '../../../../src/core/text.ts';
 import { type Printer, tableText } from '../../../cli/output.ts';
 
 export type Row<T> = readonly [title: string, cell: (column: T) => string | number];

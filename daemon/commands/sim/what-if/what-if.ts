@@ -1,5 +1,5 @@
-import { describeLine } from '../../../../sim/plan/lines.ts';
 import { ScenarioError } from '../../../../sim/plan/line-reader.ts';
+import { describeLine } from '../../../../sim/plan/lines.ts';
 import { defaultTimeouts, type Plan } from '../../../../sim/plan/plan.ts';
 import { scenarioOf } from '../../../../sim/plan/scenarios.ts';
 import { Violation } from '../../../../sim/violation.ts';
@@ -20,9 +20,9 @@ import type { Context } from '../../../cli/context.ts';
 import { CliError, exitCodes, usageError } from '../../../cli/errors.ts';
 import type { Printer } from '../../../cli/output.ts';
 import { readRecord } from '../../../cli/record-file.ts';
+import { imported } from '../../../sim/incident-record.ts';
 import { chosen } from '../../../sim/runs.ts';
 import { allowOnly, surroundingFlags, type WhatIfFlags } from './flags.ts';
-import { imported } from '../../../sim/incident-record.ts';
 import { type Row, sideBySide, spreadRows, timeText } from './text.ts';
 
 /** Answers the question that fits the source: none, a scenario, a record of splits, or an exported log. */

@@ -3,9 +3,9 @@ import { type ChangeAnswer, type ChangeSummary, changeSummary } from '../../../c
 import { stepsCapability } from '../../../core/steps.ts';
 import type { NodeService } from '../../../node/service.ts';
 import { isTerminal, type Task } from '../../../tasks/task.ts';
-import { unfinishedLanding } from '../landing-orders.ts';
 import type { ReadBounds } from '../../past/task-records.ts';
 import { keptRunner } from '../../races.ts';
+import { unfinishedLanding } from '../landing-orders.ts';
 import { changeOf, type FoundChange } from './find-change.ts';
 import { landingsOf, type Lineage, lineageOf, mergeOf, wholeLineageOf } from './lineage.ts';
 import { verdictOf, voteObjectionTo } from './verdict.ts';

@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import type { Revision } from '../../../contract/coding/change.ts';
+import type { ReviewRequest } from '../../../contract/coding/reviews.ts';
 import { inAnyCase, splitPayload } from '../../../contract/prompt.ts';
 import { taskBody } from '../../../contract/requests/tasks.ts';
 import { rerunOf } from '../../../contract/rerun.ts';
-import type { ReviewRequest } from '../../../contract/coding/reviews.ts';
 import { renderTemplate } from '../../../contract/template.ts';
 import { defined } from '../../../core/assert.ts';
 import { drawnId } from '../../../core/cell.ts';

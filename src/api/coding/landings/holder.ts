@@ -3,8 +3,8 @@ import { failure, QuorateError } from '../../../core/errors.ts';
 import type { NodeService } from '../../../node/service.ts';
 import type { FoundChange } from '../changes/find-change.ts';
 import type { Lineage } from '../changes/lineage.ts';
-import { itemStateOf, noteOn, obstacleOf, pullRequestOf, roundsLeftOf } from './items.ts';
 import type { SubmittedOrder } from '../landing-orders.ts';
+import { itemStateOf, noteOn, obstacleOf, pullRequestOf, roundsLeftOf } from './items.ts';
 
 // The limits of a landing's holder. Any token with the scope `work` can become the holder (docs/security.md).
 

@@ -3,11 +3,11 @@ import { QuorateError } from '../../../core/errors.ts';
 import { landingLimits } from '../../../core/landing.ts';
 import type { NodeService } from '../../../node/service.ts';
 import { isTerminal, type Task } from '../../../tasks/task.ts';
+import type { ReadBounds } from '../../past/task-records.ts';
+import { keptRunner } from '../../races.ts';
 import { findChange, type FoundChange } from '../changes/find-change.ts';
 import { type Lineage, lineageOf, wholeLineageOf } from '../changes/lineage.ts';
 import { verdictOf, voteObjectionTo } from '../changes/verdict.ts';
-import { keptRunner } from '../../races.ts';
-import type { ReadBounds } from '../../past/task-records.ts';
 
 // Where a change stands in a landing. The node alone decides what may land, from the reviews and votes.
 

@@ -1,7 +1,7 @@
 import type { PruneOrder } from '../../../contract/coding/landing.ts';
 import { taskBody } from '../../../contract/requests/tasks.ts';
-import { dayMs } from '../../../core/dates.ts';
 import { cloneAmong, landingCapabilities, landingType } from '../../../core/landing.ts';
+import { dayMs } from '../../../core/time.ts';
 import type { NodeService } from '../../../node/service.ts';
 import { defaultQueue } from '../../../tasks/task.ts';
 import { parsePart, resultOf, type Submit } from '../../route.ts';

@@ -12,22 +12,22 @@ import { taskId } from '../../../core/ids.ts';
 import { landingCapabilities, landingLimits, landingType } from '../../../core/landing.ts';
 import { repositoryAmong, repositoryCapability } from '../../../core/source.ts';
 import { withoutBuiltIn } from '../../../core/steps.ts';
-import { counted } from '../../../core/words.ts';
+import { counted } from '../../../core/text.ts';
 import type { NodeService } from '../../../node/service.ts';
 import { ownNeedsOf } from '../../../tasks/passing.ts';
 import { idOfRow } from '../../../tasks/rows.ts';
 import { isTerminal, type Task } from '../../../tasks/task.ts';
 import { batchNamed } from '../../batches/batch-view.ts';
 import { readRows } from '../../batches/read-rows.ts';
-import { findChange, type FoundChange, revisionOfTask } from '../changes/find-change.ts';
-import { type Lineage, mergeOf, wholeLineageOf } from '../changes/lineage.ts';
-import { verdictOf, voteObjectionTo } from '../changes/verdict.ts';
 import { unfinishedTask } from '../../find-task.ts';
 import { parsePart, resultOf, type RouteContext } from '../../route.ts';
 import { sourceOfRequest } from '../../sources.ts';
 import { sha256, submissionFor } from '../../submitting.ts';
-import { changeOrWhyNot, itemOfLineage, itemStateOf, landingItemOf, rowOfChange } from './items.ts';
+import { findChange, type FoundChange, revisionOfTask } from '../changes/find-change.ts';
+import { type Lineage, mergeOf, wholeLineageOf } from '../changes/lineage.ts';
+import { verdictOf, voteObjectionTo } from '../changes/verdict.ts';
 import { type SubmittedOrder, unfinishedLanding } from '../landing-orders.ts';
+import { changeOrWhyNot, itemOfLineage, itemStateOf, landingItemOf, rowOfChange } from './items.ts';
 import { wakeLanding } from './waking.ts';
 
 interface Chosen {

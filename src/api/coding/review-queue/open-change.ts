@@ -1,18 +1,18 @@
 import { changeFiles } from '../../../contract/coding/change.ts';
-import { splitPayload } from '../../../contract/prompt.ts';
 import type { OpenChange } from '../../../contract/coding/reviews.ts';
+import { splitPayload } from '../../../contract/prompt.ts';
 import { jsonIn } from '../../../core/parse-json.ts';
 import { promptLineOf } from '../../../core/prompt-line.ts';
 import type { NodeService } from '../../../node/service.ts';
 import { rowOf } from '../../../tasks/rows.ts';
 import { unfinishedTask } from '../../find-task.ts';
-import { landingItemOf } from '../landings/items.ts';
-import { unfinishedLanding } from '../landing-orders.ts';
 import type { ReadBounds } from '../../past/task-records.ts';
 import { keptRunner } from '../../races.ts';
 import type { FoundChange } from '../changes/find-change.ts';
 import { mergeOf, wholeLineageOf } from '../changes/lineage.ts';
 import { verdictOf } from '../changes/verdict.ts';
+import { unfinishedLanding } from '../landing-orders.ts';
+import { landingItemOf } from '../landings/items.ts';
 
 /** Undefined unless the change has passed, is the version that counts, and is neither merged nor rejected. */
 export async function openChangeOf(node: NodeService, found: FoundChange, bounds: ReadBounds): Promise<OpenChange | undefined> {

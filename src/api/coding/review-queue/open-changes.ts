@@ -1,13 +1,13 @@
 import { landingNoteSchema } from '../../../contract/coding/landing.ts';
 import type { OpenChange } from '../../../contract/coding/reviews.ts';
 import { jsonIn } from '../../../core/parse-json.ts';
-import { byText } from '../../../core/text-order.ts';
+import { byText } from '../../../core/text.ts';
 import type { Gap } from '../../../history/queries.ts';
 import type { NodeService } from '../../../node/service.ts';
 import { changesGroup, type HistoryRecord, type RecordPosition } from '../../../tasks/history-records.ts';
 import { unfinishedTask } from '../../find-task.ts';
-import { changeOrWhyNot } from '../landings/items.ts';
 import type { ReadBounds } from '../../past/task-records.ts';
+import { changeOrWhyNot } from '../landings/items.ts';
 import { openChangeOf } from './open-change.ts';
 
 /** All that may alter the assessment of a change, besides its own records. */

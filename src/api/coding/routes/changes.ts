@@ -1,13 +1,13 @@
+import { changeAnswer, reviewBody } from '../../../contract/coding/reviews.ts';
 import { noQuery, readQuery } from '../../../contract/requests/general.ts';
 import { taskParams } from '../../../contract/requests/tasks.ts';
-import { changeAnswer, reviewBody } from '../../../contract/coding/reviews.ts';
 import type { NodeService } from '../../../node/service.ts';
+import { route, type Route } from '../../route.ts';
 import { changeView } from '../changes/change-views.ts';
 import { findChange } from '../changes/find-change.ts';
 import { wholeLineageOf } from '../changes/lineage.ts';
 import { review } from '../changes/reviewing.ts';
 import { wakeLandingsOf } from '../landings/waking.ts';
-import { route, type Route } from '../../route.ts';
 
 export const changeRoutes = (node: NodeService): Route[] => [
   route({

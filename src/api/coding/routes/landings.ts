@@ -21,19 +21,19 @@ import { cloneAmong } from '../../../core/landing.ts';
 import { isRepositoryCapability, repositoryCapability } from '../../../core/source.ts';
 import type { NodeService } from '../../../node/service.ts';
 import type { Task } from '../../../tasks/task.ts';
+import { findTask } from '../../find-task.ts';
+import { resultOf, route, type Route, type RouteContext, type Submit } from '../../route.ts';
+import { taskHeldBy } from '../../saved-steps.ts';
+import { sourceOfRequest } from '../../sources.ts';
 import { findChange } from '../changes/find-change.ts';
 import { type Lineage, mergeOf, wholeLineageOf } from '../changes/lineage.ts';
 import { review } from '../changes/reviewing.ts';
 import { verdictOf } from '../changes/verdict.ts';
-import { findTask } from '../../find-task.ts';
+import { orderOf, type SubmittedOrder } from '../landing-orders.ts';
 import { checkProgress, movedOn, requestOfReturn } from '../landings/holder.ts';
 import { landingItemOf, pullRequestOf, roundsLeftOf, wasVotedOn } from '../landings/items.ts';
-import { orderOf, type SubmittedOrder } from '../landing-orders.ts';
 import { submitPruning } from '../landings/pruning.ts';
 import { idsOfBatch, startLanding } from '../landings/starting.ts';
-import { resultOf, route, type Route, type RouteContext, type Submit } from '../../route.ts';
-import { taskHeldBy } from '../../saved-steps.ts';
-import { sourceOfRequest } from '../../sources.ts';
 
 /** The merge queue. */
 export const landingRoutes = (node: NodeService): Route[] => [

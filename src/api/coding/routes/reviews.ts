@@ -1,13 +1,13 @@
-import { readQuery } from '../../../contract/requests/general.ts';
 import { type OpenChange, openChangesAnswer } from '../../../contract/coding/reviews.ts';
+import { readQuery } from '../../../contract/requests/general.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import { taskArgument } from '../../../core/ids.ts';
-import { counted } from '../../../core/words.ts';
+import { counted } from '../../../core/text.ts';
 import type { WaitingItem } from '../../../node/work/waiting.ts';
 import { gapsView } from '../../history-views.ts';
-import type { OpenChanges } from '../review-queue/open-changes.ts';
 import { route, type Route } from '../../route.ts';
 import type { FurtherWaiting } from '../../routes/waiting.ts';
+import type { OpenChanges } from '../review-queue/open-changes.ts';
 
 /** The list of the changes that are neither merged nor rejected. */
 export const openChangesRoute = (changes: OpenChanges): Route =>

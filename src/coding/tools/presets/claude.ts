@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../../../core/environment.ts';
 import { jsonIn } from '../../../core/parse-json.ts';
+import { type Trouble, type TroubleFault, troubleOf, unknownResetMs } from '../../../executor/drivers/trouble.ts';
 import { kindsOf } from '../denial.ts';
 import { amount, fields, maybe, maybeText, models, type Preset, sum, sumOfCounts, type ToolReport } from '../preset.ts';
-import { type Trouble, type TroubleFault, troubleOf, unknownResetMs } from '../../../executor/drivers/trouble.ts';
 
 const usage = fields({
   input_tokens: amount,

@@ -2,11 +2,11 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../../../core/environment.ts';
+import { type Trouble, troubleOf } from '../../../executor/drivers/trouble.ts';
 import { commonSkills } from '../../sandbox/tool-home.ts';
 import type { CodingCall } from '../denial.ts';
 import { amount, fields, maybeText, type Preset, sumOfCounts, uncountedSubagents } from '../preset.ts';
 import { fileEndingIn, type SessionFormat, timeMs } from '../session-file.ts';
-import { type Trouble, troubleOf } from '../../../executor/drivers/trouble.ts';
 
 const eventSchema = fields({
   type: maybeText,

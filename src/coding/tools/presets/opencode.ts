@@ -2,10 +2,10 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { Environment } from '../../../core/environment.ts';
+import { type Trouble, troubleOf } from '../../../executor/drivers/trouble.ts';
 import { borrowedFolder, commonSkills } from '../../sandbox/tool-home.ts';
 import { kindsOf, type CodingCall } from '../denial.ts';
 import { amount, fields, maybe, maybeText, type Preset, sum, sumOfCounts, type ToolPhase, uncountedSubagents } from '../preset.ts';
-import { type Trouble, troubleOf } from '../../../executor/drivers/trouble.ts';
 
 const errorSchema = fields({
   name: maybeText,

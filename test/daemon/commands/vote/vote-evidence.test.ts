@@ -1,10 +1,10 @@
-import { expect } from 'chai';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { expect } from 'chai';
 import { evidenceDocument } from '../../../../src/verify/document.ts';
-import { Electorate } from '../../../support/votes/electorate.ts';
 import { run } from '../../../support/processes/run.ts';
+import { Electorate } from '../../../support/votes/electorate.ts';
 
 const electorate = new Electorate(4);
 const proposal = electorate.proposal();

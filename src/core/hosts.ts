@@ -39,3 +39,5 @@ export const isTurnedAway = (error: unknown): boolean =>
 
 /** From macOS 15 on, a program that lacks this right gets `EHOSTUNREACH` for the machines of its own network. */
 export const localNetworkAdvice = 'macOS may be blocking it: allow node in System Settings > Privacy & Security > Local Network';
+
+export const isLoopback = (host: string): boolean => /^(127\.[\d.]+|\[?::1\]?|localhost)$/.test(host);
