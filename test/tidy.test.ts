@@ -18,7 +18,9 @@ const floors: readonly (readonly string[])[] = [
   ['src/wire'],
   ['src/replica', 'src/history', 'src/contract', 'src/json-schema'],
   ['src/node', 'src/client', 'src/mcp'],
-  ['src/api', 'src/executor', 'src/table'],
+  ['src/api', 'src/process', 'src/table'],
+  ['src/executor'],
+  ['src/coding', 'src/models'],
   ['src', 'sim'],
   ['daemon', 'ui'],
   ['test'],
@@ -40,17 +42,23 @@ const narrow: Readonly<Record<string, readonly string[]>> = {
   'src/verify': ['src/byzantine', 'src/crypto'],
   'src/client': ['src/byzantine', 'src/contract', 'src/core', 'src/crypto', 'src/state', 'src/tasks', 'src/verify', 'src/wire'],
   'src/mcp': ['src/contract', 'src/core'],
-  'src/executor': ['src/client', 'src/contract', 'src/core', 'src/json-schema', 'src/network', 'src/state'],
+  'src/process': ['src/client', 'src/core'],
+  'src/executor': ['src/client', 'src/contract', 'src/core', 'src/json-schema', 'src/network', 'src/process', 'src/state'],
+  'src/coding': ['src/client', 'src/contract', 'src/core', 'src/executor', 'src/network', 'src/process', 'src/state'],
+  'src/models': ['src/client', 'src/contract', 'src/core', 'src/executor', 'src/network', 'src/process', 'src/state'],
   'src/table': ['src/client', 'src/contract', 'src/core', 'src/state'],
   daemon: [
     'src',
     'src/api',
     'src/client',
+    'src/coding',
     'src/contract',
     'src/core',
     'src/executor',
     'src/mcp',
+    'src/models',
     'src/placement',
+    'src/process',
     'src/state',
     'src/table',
     'src/verify',
@@ -61,7 +69,7 @@ const narrow: Readonly<Record<string, readonly string[]>> = {
 /** Files that a narrow folder may import all the same, because they load no node. */
 const lightFiles: Readonly<Record<string, readonly string[]>> = {
   'src/verify': ['src/core/change-vote.ts'],
-  'src/executor': ['src/byzantine/quorum.ts', 'src/storage/files.ts'],
+  'src/coding': ['src/byzantine/quorum.ts', 'src/storage/files.ts'],
   daemon: [
     'src/byzantine/quorum.ts',
     'src/storage/files.ts',
@@ -72,8 +80,11 @@ const lightFiles: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
+/** The folders that run the commands of agents. */
+const runners = ['src/process', 'src/executor', 'src/coding', 'src/models'];
+
 /** Packages that only some folders may import. */
-const doors: Readonly<Record<string, readonly string[]>> = {
+const packagePlaces: Readonly<Record<string, readonly string[]>> = {
   msgpackr: ['src/wire'],
   level: ['src/storage', 'tools'],
   libp2p: ['src/transport', 'tools'],
@@ -84,7 +95,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   '@noble/curves': ['src/crypto', 'ui/sim'],
   fastify: ['src/api', 'tools'],
   '@fastify/': ['src/api'],
-  zod: ['src/api', 'src/contract', 'src/executor', 'src/mcp', 'src/table', 'daemon', 'tools', 'ui'],
+  zod: ['src/api', 'src/contract', ...runners, 'src/mcp', 'src/table', 'daemon', 'tools', 'ui'],
   preact: ['ui'],
   '@preact/': ['ui'],
   ws: ['src/api', 'src/client'],
@@ -101,8 +112,8 @@ const doors: Readonly<Record<string, readonly string[]>> = {
   htmlparser2: ['src/table'],
   hucre: ['src/table'],
   numfmt: ['src/table'],
-  'node:fs': ['src/storage', 'src/transport', 'src/api', 'src/client', 'src/executor', 'src/node', 'daemon', 'sim', 'tools'],
-  'node:crypto': ['src/mcp', 'src/crypto', 'src/api', 'src/client', 'src/executor', 'src/node', 'daemon', 'sim/testing', 'tools'],
+  'node:fs': ['src/storage', 'src/transport', 'src/api', 'src/client', ...runners, 'src/node', 'daemon', 'sim', 'tools'],
+  'node:crypto': ['src/mcp', 'src/crypto', 'src/api', 'src/client', ...runners, 'src/node', 'daemon', 'sim/testing', 'tools'],
   'node:zlib': ['src/storage', 'src/wire', 'daemon'],
   'node:': [
     'src/json-schema',
@@ -112,7 +123,7 @@ const doors: Readonly<Record<string, readonly string[]>> = {
     'src/network',
     'src/api',
     'src/client',
-    'src/executor',
+    ...runners,
     'src/node',
     'daemon',
     'sim/clients',
@@ -155,12 +166,12 @@ function breaches(imports: readonly Import[]): string[] {
         ? []
         : [`${file} imports ${from}: ${room} may not import ${target}`];
     }
-    const door = Object.entries(doors).find(
+    const rule = Object.entries(packagePlaces).find(
       ([name]) => from === name || from.startsWith(name.endsWith('/') || name.endsWith(':') ? name : `${name}/`),
     );
-    return door === undefined || door[1].some((place) => `${file}/`.startsWith(`${place}/`))
+    return rule === undefined || rule[1].some((place) => `${file}/`.startsWith(`${place}/`))
       ? []
-      : [`${file} imports ${from}: only ${door[1].join(', ')} may`];
+      : [`${file} imports ${from}: only ${rule[1].join(', ')} may`];
   });
 }
 
@@ -207,6 +218,19 @@ const daemonBreaches = (imports: readonly (readonly [string, string])[]): string
     .filter(([from, to]) => daemonRoomOf(from) !== daemonRoomOf(to) && daemonFloorOf(to) >= daemonFloorOf(from))
     .map(([from, to]) => `${from} imports ${to}`);
 
+const isCoding = (file: string): boolean => /^src\/(api\/|contract\/)?coding\//.test(file);
+
+/** The only imports of the coding product by the rest of `src`: the list of routes, and a row's summary of its change. */
+const codingEntries: Readonly<Record<string, RegExp>> = {
+  'src/api/server.ts': /^src\/api\/coding\//,
+  'src/contract/answers/batches.ts': /^src\/contract\/coding\/reviews\.ts$/,
+};
+
+const codingBreaches = (imports: readonly (readonly [string, string])[]): string[] =>
+  imports
+    .filter(([from, to]) => /^(src|daemon\/node)\//.test(from) && !isCoding(from) && isCoding(to) && codingEntries[from]?.test(to) !== true)
+    .map(([from, to]) => `${from} imports ${to}`);
+
 describe('tidiness', () => {
   it('has no import that the table forbids', () => {
     const found = breaches(files.flatMap((file) => importsOf(file, textOf(file))));
@@ -219,6 +243,20 @@ describe('tidiness', () => {
     expect(breaches(importsOf('src/raft/raft.ts', "import { pack } from '../wire/pack.ts';"))).to.have.length(1);
     expect(breaches(importsOf('daemon/program.ts', "import { Node } from '../src/node/node.ts';"))).to.have.length(1);
     expect(breaches(importsOf('src/raft/raft.ts', "import { assert } from '../core/assert.ts';"))).to.have.length(0);
+  });
+
+  it('keeps the coding product out of the daemon, the client and the runner of commands', () => {
+    expect(codingBreaches(links())).to.deep.equal([]);
+  });
+
+  it('would notice an import of the coding product', () => {
+    expect(
+      codingBreaches(linksOf('src/api/routes/tasks.ts', "import { changeOf } from '../coding/changes/find-change.ts';")),
+    ).to.have.length(1);
+    expect(codingBreaches(linksOf('src/node/node.ts', "import type { Change } from '../contract/coding/change.ts';"))).to.have.length(1);
+    expect(codingBreaches(linksOf('daemon/node/run-node.ts', "await import('../../src/coding/git/git.ts');"))).to.have.length(1);
+    expect(codingBreaches(linksOf('src/api/server.ts', "import { Git } from '../coding/git/git.ts';"))).to.have.length(1);
+    expect(codingBreaches(linksOf('src/api/server.ts', "import { changeRoutes } from './coding/routes/changes.ts';"))).to.have.length(0);
   });
 
   it('keeps the engines of the executable below its commands', () => {

@@ -8,7 +8,7 @@ import { type HttpsOptions, secureFetch } from '../../src/client/link/secure-fet
 import type { VoterDirectory } from '../../src/client/link/voter-directory.ts';
 import { pause as pauseBy } from '../../src/client/timers.ts';
 import { cellsAnswer } from '../../src/contract/answers/cells.ts';
-import { answerParts } from '../../src/contract/answers/parts.ts';
+import { answerParts } from '../../src/contract/answer-parts.ts';
 import { pickFields } from '../../src/contract/lenient.ts';
 import { anySignal } from '../../src/core/abort-signals.ts';
 import { afterAwake } from '../../src/core/awake-timer.ts';

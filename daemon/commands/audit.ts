@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { BoundedMap } from '../../src/core/bounded-map.ts';
 import { codeOf } from '../../src/core/errors.ts';
 import { nodeId } from '../../src/core/ids.ts';
-import type { AuditedCommand } from '../../src/index.ts';
+import type { Deed } from '../../src/index.ts';
 import { latestMembers } from '../../src/verify/index.ts';
 import { wholeNumber } from '../cli/arguments.ts';
 import type { Context } from '../cli/context.ts';
@@ -143,12 +143,12 @@ async function* partsOf(http: CliHttp, from: number, follows: boolean, interrupt
  * Returns a function that gives the deeds of a part. It names the token instead of a session, if the session is still
  * open or it has seen the token open it.
  */
-async function tokenNamer(): Promise<(part: z.infer<typeof partSchema>) => readonly AuditedCommand[]> {
-  const { auditedCommandsOf } = await server();
+async function tokenNamer(): Promise<(part: z.infer<typeof partSchema>) => readonly Deed[]> {
+  const { deedsOf } = await server();
   const tokens = new BoundedMap<string, string>(maxSessions);
   return ({ entries, sessions, renewals }) => {
     const owners = new Map(sessions.map(({ id, by }) => [`session ${id}`, by]));
-    return entries.flatMap(auditedCommandsOf).map((deed) => {
+    return entries.flatMap(deedsOf).map((deed) => {
       if (renewals.includes(deed.index)) return { ...deed, about: { type: 'renewal' } };
       if (deed.what === 'OpenSession' && deed.by !== 'session 0') tokens.set(`session ${deed.index}`, deed.by);
       return { ...deed, by: tokens.get(deed.by) ?? owners.get(deed.by) ?? deed.by };
@@ -156,7 +156,7 @@ async function tokenNamer(): Promise<(part: z.infer<typeof partSchema>) => reado
   };
 }
 
-function deedText({ index, at = '-', by, what, about }: AuditedCommand): string {
+function deedText({ index, at = '-', by, what, about }: Deed): string {
   const told = Object.entries(about).map(([name, value]) => fieldText(name, value));
   return [at, index, what, ...told, `by=${by}`].join('  ');
 }
@@ -241,7 +241,7 @@ function verifiedText({ from, index, to, signers }: Verified, { genesis }: Trust
 /** @throws CliError that names the first entry that doesn't fit, or says that too few members signed. */
 async function verify(path: string, trusted: Trusted | undefined): Promise<Verified> {
   const wrong = (detail: string): CliError => new CliError(exitCodes.unhealthy, `${path}: ${detail}`);
-  const { weakQuorum, startLogCheck } = await server();
+  const { honestPart, startLogCheck } = await server();
   const file = await open(path);
   let check: ReturnType<typeof startLogCheck> | undefined;
   let line = 0;
@@ -267,7 +267,7 @@ async function verify(path: string, trusted: Trusted | undefined): Promise<Verif
     await file.close();
   }
   const signers = [...(check?.signed ?? [])].filter(([node]) => trusted?.members.has(node) ?? true);
-  const needed = trusted === undefined ? 1 : weakQuorum(trusted.members.size);
+  const needed = trusted === undefined ? 1 : honestPart(trusted.members.size);
   if (signers.length < needed) throw wrong(`${signers.length} members signed it; ${needed} required`);
   // Up to there enough members have signed, so that one of them is honest.
   const index = signers.map(([, upTo]) => upTo).toSorted((a, b) => b - a)[needed - 1] ?? 0;

@@ -43,7 +43,7 @@ interface Hunted {
   readonly cpuSeconds: number;
 }
 
-/** The process of `hunter.ts`. A new one starts if a bug has ended or hung it. */
+/** The process of `daemon/hunter-main.ts`. A new one starts if a bug has ended or hung it. */
 class Hunter {
   readonly #script: string;
   #child: ChildProcess | undefined;

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { httpUrl } from '../../src/contract/url.ts';
 import { maxCells } from '../../src/core/cell.ts';
 import { messageOf } from '../../src/core/errors.ts';
-import { type CellDirectory, type CellRecord, type Genesis, type Logger, type SignedRoster, writeDurably } from '../../src/index.ts';
+import { type CellBook, type CellRecord, type Genesis, type Logger, type SignedRoster, writeDurably } from '../../src/index.ts';
 import { pause } from '../cli/http.ts';
 import { readSettings } from '../cli/user-file.ts';
 
@@ -61,12 +61,12 @@ const refreshMs = 10_000;
 
 /** Keeps a node's book of cells and its `cells.json` up to date. Each cell says itself who its voters are. */
 export class CellKeeper {
-  readonly #book: CellDirectory;
+  readonly #book: CellBook;
   readonly #dataDir: string;
   readonly #logger: Logger;
   #trouble = '';
 
-  constructor(book: CellDirectory, dataDir: string, logger: Logger) {
+  constructor(book: CellBook, dataDir: string, logger: Logger) {
     this.#book = book;
     this.#dataDir = dataDir;
     this.#logger = logger;

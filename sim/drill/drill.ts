@@ -185,10 +185,10 @@ function sendBatches(driver: StateDriver, rarity: number): void {
 
 /** Most are alike, so that they make runs. */
 function drawSubmissions(driver: StateDriver, rarity: number): readonly SingleCommand[] {
-  const usual = drawTask(driver, taskId('usual'), 2 * rarity);
+  const model = drawTask(driver, taskId('usual'), 2 * rarity);
   return Array.from({ length: 2 + driver.below(4) }, (_, at) => {
     const task = driver.maybe(8, driver.one(driver.state.tasks)?.id) ?? taskId(`job-${driver.state.index}-${at}`);
-    return driver.oneIn(4) ? drawTask(driver, task, rarity) : { ...usual, task, digest: task };
+    return driver.oneIn(4) ? drawTask(driver, task, rarity) : { ...model, task, digest: task };
   });
 }
 

@@ -433,9 +433,9 @@ function obstacleIn(world: World, ts: number): string | undefined {
 }
 
 function adviceOn(task: Task, gate: string): string {
-  const wait = logbookOf(task).waits.findLast(({ kind }) => kind === 'signal');
-  if (gate === 'wait' && wait !== undefined)
-    return `; call client.tasks.signal('${task.id}', '${wait.names[0]}')${wait.untilTs === undefined ? '' : ', or skip() its timeout'}`;
+  const open = logbookOf(task).waits.findLast(({ kind }) => kind === 'signal');
+  if (gate === 'wait' && open !== undefined)
+    return `; call client.tasks.signal('${task.id}', '${open.names[0]}')${open.untilTs === undefined ? '' : ', or skip() its timeout'}`;
   if (gate === 'wait' && logbookOf(task).waits.some(({ kind }) => kind === 'vote')) return '; call ballots(), or skip() the time to vote';
   if (gate === 'task-budget') return '; call client.tasks.setBudget()';
   if (gate === 'time') return '; skip() that time';
@@ -496,8 +496,8 @@ class Watched<T> extends Promise<T> {
 class Unawaited {
   readonly #open = new Map<Watched<unknown>, string>();
 
-  watch<T>(name: string, wait: Promise<T>): Promise<T> {
-    const watched: Watched<T> = new Watched((resolve) => resolve(wait.finally(() => this.#open.delete(watched))));
+  watch<T>(name: string, waiting: Promise<T>): Promise<T> {
+    const watched: Watched<T> = new Watched((resolve) => resolve(waiting.finally(() => this.#open.delete(watched))));
     this.#open.set(watched, name);
     return watched;
   }

@@ -69,7 +69,9 @@ export function watchedSteps(
 
   return {
     async step(name, run, options) {
-      if (typeof run !== 'function') return await step(name, run);
+      // The library refuses what a JavaScript caller may pass instead.
+      const isFunction: boolean = typeof run === 'function';
+      if (!isFunction) return await step(name, run);
       const value = await inLibrary(() => step(name, (given) => runWatched(name, run, given), options));
       if (!known.has(name)) reach('saved', name);
       known.add(name);

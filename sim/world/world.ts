@@ -579,6 +579,6 @@ const rules: EpochRules = { hashes: nodeHashes, verify: () => false, keyOf, guar
  * The guard of a cluster whose members change without certificates. Its keys are only names, and `simulatedKeys` signs.
  */
 export function openGuard(founders: readonly NodeId[]): CertificateGuard {
-  const members = founders.toSorted().map((nodeId): Member => ({ nodeId, ed25519PublicKey: keyOf(nodeId) }));
+  const members = founders.toSorted().map((id): Member => ({ nodeId: id, ed25519PublicKey: keyOf(id) }));
   return new CertificateGuard({ rules, founding: { cluster: 'simulated', epoch: 0, members, previous: undefined, kindsVersion: 1 } });
 }

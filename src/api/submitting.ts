@@ -1,6 +1,6 @@
 import { hash, randomUUID } from 'node:crypto';
 import type { submittedAnswer, taskChangeAnswer } from '../contract/answers/tasks.ts';
-import { requestParts } from '../contract/requests/parts.ts';
+import { requestParts } from '../contract/request-parts.ts';
 import type { TaskRequest } from '../contract/requests/tasks.ts';
 import { checkTemplate, columnsOfPayload } from '../contract/template.ts';
 import { defined } from '../core/assert.ts';

@@ -10,7 +10,7 @@ export const faultTolerance = (n: number): number => Math.floor((n - 1) / 3);
 export const byzantineQuorum = (n: number): number => Math.ceil((n + faultTolerance(n) + 1) / 2);
 
 /** F+1: any set of this size includes an honest member. */
-export const weakQuorum = (n: number): number => faultTolerance(n) + 1;
+export const honestPart = (n: number): number => faultTolerance(n) + 1;
 
 /** The sizes of groups that the rules use. */
 export interface GroupSizes {
@@ -19,7 +19,7 @@ export interface GroupSizes {
   readonly honestPart: number;
 }
 
-export const groupSizes = (n: number): GroupSizes => ({ n, quorum: byzantineQuorum(n), honestPart: weakQuorum(n) });
+export const groupSizes = (n: number): GroupSizes => ({ n, quorum: byzantineQuorum(n), honestPart: honestPart(n) });
 
 /**
  * The ballots that a vote needs among `n` members, if it needed `minSupport` among `was`. If it needed a quorum or all

@@ -20,7 +20,8 @@ export interface ChangeExecutorOptions extends ExecutorOptions {
 
 /**
  * Returns a worker's handler that makes each task a change to the repository, in a git worktree of its own, and that
- * lands changes. Its capabilities tell the cluster the repository. This is the engine of `quorate agent run --worktree`.
+ * lands changes. Its capabilities tell the cluster the repository. This is the engine of `quorate agent run
+ * --worktree`.
  *
  * @throws SetupError if no task could succeed.
  */

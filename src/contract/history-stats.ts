@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { answerParts } from './answers/parts.ts';
+import { answerParts } from './answer-parts.ts';
 import { gapsAnswer, historyCursor, historyFilterFields } from './history.ts';
 import { readQuery } from './requests/general.ts';
 

@@ -1,10 +1,10 @@
 import * as z from 'zod';
 import { maxNameLength, taskLabels } from '../state/bounds.ts';
 import { historyKeepMs, maxErasedAtOnce } from '../tasks/history-table.ts';
-import { answerParts } from './answers/parts.ts';
+import { answerParts } from './answer-parts.ts';
 import { stepsAnswer } from './answers/steps.ts';
 import { taskAnswerFields } from './answers/tasks.ts';
-import { requestParts } from './requests/parts.ts';
+import { requestParts } from './request-parts.ts';
 
 const { name, taskName, tag, whole, consistency, limit } = requestParts;
 const { index, text, int, count, ms, flag, date, named, pageOf } = answerParts;

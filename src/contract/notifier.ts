@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { notifierLimits, receiverKinds } from '../state/notifier.ts';
-import { answerParts } from './answers/parts.ts';
+import { answerParts } from './answer-parts.ts';
 import { httpUrl } from './url.ts';
 
 const { text, ms, date } = answerParts;

@@ -2,8 +2,8 @@ import * as z from 'zod';
 import { stepLimits } from '../core/steps.ts';
 import { maxDelayMs, maxErrorLength } from '../state/bounds.ts';
 import { movesAfterSave } from '../state/results.ts';
-import { answerParts } from './answers/parts.ts';
-import { requestParts } from './requests/parts.ts';
+import { answerParts } from './answer-parts.ts';
+import { requestParts } from './request-parts.ts';
 import { amountsBody, completeBody, taskBody, taskParams } from './requests/tasks.ts';
 import { awaitedVoteBody } from './requests/votes.ts';
 

@@ -39,7 +39,7 @@ import { chunksAfter, readChunk, withoutSecrets } from './disk/snapshot-reading.
 import type { PublishedValues } from './gossip/published-values.ts';
 import type { ValueClock } from './gossip/value-clocks.ts';
 import type { HistoryService } from './history/history-service.ts';
-import { cellDirectoryOf, type CellDirectory } from './members/cell-directory.ts';
+import { bookOf, type CellBook } from './members/cell-book.ts';
 import { clusterTag, type Genesis } from './members/genesis.ts';
 import type { Peers } from './members/peers.ts';
 import { askReplication } from './members/replication.ts';
@@ -139,7 +139,7 @@ export class LocalService implements NodeService {
   readonly #deletions: Deletions;
   readonly #loggedVotes: LoggedVoteDriver;
   readonly #voteOpener: VoteOpener;
-  readonly cells: CellDirectory | undefined;
+  readonly cells: CellBook | undefined;
 
   constructor(parts: ServiceParts) {
     this.#parts = parts;
@@ -147,7 +147,7 @@ export class LocalService implements NodeService {
     this.traced = parts.traced;
     this.history = parts.history;
     this.steps = new UpgradeSteps(parts.replica, parts.clock, this);
-    this.cells = cellDirectoryOf(parts.genesis, () => parts.peers.members());
+    this.cells = bookOf(parts.genesis, () => parts.peers.members());
     const { events } = parts.replica;
     this.#deletions = new Deletions(parts.replica.appliedIndex);
     // Subscribes before `Waits`, whose requests look at the deletions.

@@ -36,7 +36,7 @@ import type { Delivery } from '../wire/broadcast.ts';
 import type { OutputPiece } from '../wire/output.ts';
 import type { DiskStatus } from './disk/resource-monitor.ts';
 import type { ValueClock } from './gossip/value-clocks.ts';
-import type { CellDirectory } from './members/cell-directory.ts';
+import type { CellBook } from './members/cell-book.ts';
 import type { Genesis, CurrentMember } from './members/genesis.ts';
 import type { SignedRoster } from './members/signed-roster.ts';
 import type { PartitionStatus, SplitsView } from './partition/partition-views.ts';
@@ -390,7 +390,7 @@ export interface NodeService {
   /** The members, signed by this node, for a node that asks. */
   roster(nonce: string): SignedRoster;
   /** Undefined if the cluster has one cell. */
-  readonly cells?: CellDirectory | undefined;
+  readonly cells?: CellBook | undefined;
   /** The founding record, for a node that joins. */
   genesis(): Genesis;
   /** Ready if a leader is known, this node has applied what was committed when it started, and the disk works. */

@@ -4,7 +4,9 @@ import type { Raft } from '../raft/raft.ts';
 import type { HeardPeers } from './heard-peers.ts';
 import type { ReplicaPorts } from './replica-options.ts';
 
-/** The levels of a shortage of disk space or memory. A higher level includes the lower ones. Frames carry the numbers. */
+/**
+ * The levels of a shortage of disk space or memory. A higher level includes the lower ones. Frames carry the numbers.
+ */
 export const shortageLevels = {
   none: 0,
   /** There is no room for new keys and tasks. */

@@ -29,7 +29,10 @@ import { isOpenPrompt, type Taker, unsuitedKindsFor, type WorkerKind, workerKind
 
 /** From so many different requirements on, a round first finds out which types any free agent takes. */
 const manyCandidateSets = 32;
-/** Places in pools after which a round is spent, unless it has examined so many agents that one set of candidates needs more. */
+/**
+ * Places in pools after which a round is spent, unless it has examined so many agents that one set of candidates needs
+ * more.
+ */
 const maxPooled = 2 ** 18;
 /** The most types that the claims of an agent name at one node. */
 const maxTypes = 64;

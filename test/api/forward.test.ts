@@ -4,13 +4,13 @@ import { type CellPorts, Forwarder } from '../../src/api/cells/forward.ts';
 import { routingOf } from '../../src/api/cells/ways.ts';
 import type { RouteContext } from '../../src/api/route.ts';
 import { codeOf, failure, QuorateError } from '../../src/core/errors.ts';
-import type { CellDirectory } from '../../src/node/members/cell-directory.ts';
+import type { CellBook } from '../../src/node/members/cell-book.ts';
 import { MemoryCluster } from '../support/api/memory-cluster.ts';
 
 describe('api: a read that goes to another cell', () => {
   it('passes over each node that hangs in the time that it has for one', async () => {
     const time = new MemoryCluster();
-    const book = { endpointsOf: () => [1, 2, 3, 4, 5].map((node) => `http://n${node}`) } as unknown as CellDirectory;
+    const book = { endpointsOf: () => [1, 2, 3, 4, 5].map((node) => `http://n${node}`) } as unknown as CellBook;
     const context = { signal: new AbortController().signal, header: () => undefined } as unknown as RouteContext;
     const fetch: CellPorts['fetch'] = (url, { signal }) =>
       /n[12]/.test(url)
@@ -28,7 +28,7 @@ describe('api: a read that goes to another cell', () => {
 describe('api: an answer of another cell', () => {
   async function forward(method: 'GET' | 'POST', bytes: number, room: number) {
     const seen = { asked: 0, kept: 0, turns: 0 };
-    const book = { endpointsOf: () => ['http://n1', 'http://n2'] } as unknown as CellDirectory;
+    const book = { endpointsOf: () => ['http://n1', 'http://n2'] } as unknown as CellBook;
     const fetch: CellPorts['fetch'] = (url) => {
       if (!url.includes('livez')) seen.asked++;
       const text = '{}'.padEnd(bytes);
@@ -61,7 +61,7 @@ describe('api: an answer of another cell', () => {
 describe('api: answers of another cell that wait for their turn', () => {
   it('do not hold up the requests of other tokens, and none is refused', async () => {
     const time = new MemoryCluster();
-    const book = { endpointsOf: () => ['http://n1'] } as unknown as CellDirectory;
+    const book = { endpointsOf: () => ['http://n1'] } as unknown as CellBook;
     async function* page() {
       yield await Promise.resolve(Buffer.from('{}'.padEnd(9000)));
     }
@@ -85,7 +85,7 @@ describe('api: answers of another cell that wait for their turn', () => {
 describe('api: requests that wait at another cell', () => {
   it('leave room for those of other tokens, and free their own when they end', async () => {
     const time = new MemoryCluster();
-    const book = { endpointsOf: () => ['http://n1'] } as unknown as CellDirectory;
+    const book = { endpointsOf: () => ['http://n1'] } as unknown as CellBook;
     const fetch: CellPorts['fetch'] = async (url) => {
       if (url.includes('absent')) await new Promise<void>((resolve) => time.after(1000, resolve));
       return { ok: true, status: 200, body: null, text: () => Promise.resolve('{}') };

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { defined } from '../../src/core/assert.ts';
-import { auditedCommandsOf } from '../../src/node/disk/audited-log.ts';
+import { deedsOf } from '../../src/node/disk/audited-log.ts';
 import { createJoinToken, joinRequest, readJoinToken } from '../../src/node/members/join-token.ts';
 import type { NodeService } from '../../src/node/service.ts';
 import { createIdentity } from '../../src/transport/identity.ts';
@@ -289,7 +289,7 @@ describe('api: a member that repeats its join', () => {
 
     const repeated = await join();
 
-    const deeds = service.trail(0).entries.flatMap(auditedCommandsOf);
+    const deeds = service.trail(0).entries.flatMap(deedsOf);
     await local.stop();
     expect(repeated).to.have.property('roster');
     expect(deeds.filter(({ about }) => about['type'] === 'add-learner')).to.have.length(1);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { byzantineQuorum, faultTolerance, weakQuorum } from '../../src/byzantine/quorum.ts';
+import { byzantineQuorum, faultTolerance, honestPart } from '../../src/byzantine/quorum.ts';
 
 describe('byzantine: sizes of groups', () => {
   const table = [
@@ -15,7 +15,7 @@ describe('byzantine: sizes of groups', () => {
   ] as const;
   for (const [n, f, quorum] of table) {
     it(`of ${n} members ${f} may lie and ${quorum} are a quorum`, () => {
-      expect([faultTolerance(n), byzantineQuorum(n), weakQuorum(n)]).to.deep.equal([f, quorum, f + 1]);
+      expect([faultTolerance(n), byzantineQuorum(n), honestPart(n)]).to.deep.equal([f, quorum, f + 1]);
     });
   }
 

@@ -95,9 +95,11 @@ describe('daemon: mcp install', () => {
 
     const entry = parse(await install('codex'));
 
+    // `QUORATE_TASK_ID` is no setting: a worker sets it for its commands.
+    const settings = new Set(sources.join().match(/(QUORATE|XDG)_\w+/g)).difference(new Set(['QUORATE_TASK_ID']));
     expect(entry)
       .to.have.nested.property('mcp_servers.quorate.env_vars')
-      .that.includes.members([...new Set(sources.join().match(/(QUORATE|XDG)_\w+/g))]);
+      .that.includes.members([...settings]);
   });
 
   it('lets VS Code ask for the token of a header, beside the inputs that it has', async () => {

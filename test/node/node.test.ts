@@ -163,7 +163,7 @@ describe('node: an older copy of its data directory @slow', () => {
     const configs = await Promise.all([0, 1].map((i) => soleNode(port + i, (error) => fatal.push(error))));
     const members = configs.flatMap(({ genesis }, i) => genesis.members.map((member) => ({ ...member, name: `node-${i + 1}` })));
     const start = (config: NodeConfig): Promise<Node> => startNode({ ...config, genesis: { ...config.genesis, members } });
-    const [config, other] = [configs[0], configs[1]] as [NodeConfig, NodeConfig];
+    const [config, other] = configs as [NodeConfig, NodeConfig, ...NodeConfig[]];
     const starts = join(config.dataDir, 'gossip-boot');
     const countOf = async (node: Node, name: string): Promise<number> =>
       Number(new RegExp(`^${name} (.*)$`, 'm').exec(await node.service.metrics())?.[1]);

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { taskId } from '../../src/core/ids.ts';
 import { permitKey } from '../../src/core/permit.ts';
-import { auditedCommandsOf } from '../../src/node/disk/audited-log.ts';
+import { deedsOf } from '../../src/node/disk/audited-log.ts';
 import { countRejected, resultsIn } from '../../src/state/batch-results.ts';
 import {
   type Batch,
@@ -212,7 +212,7 @@ describe('state: a batch', () => {
   });
 
   it('has a line in the audit for each command', () => {
-    const deeds = auditedCommandsOf({ index: 7, term: 1, count: 1, kind: 'command', data: encodeEntry(1, [encoded(many(2, put))]) });
+    const deeds = deedsOf({ index: 7, term: 1, count: 1, kind: 'command', data: encodeEntry(1, [encoded(many(2, put))]) });
 
     expect(deeds.map(({ index, what, about }) => [index, what, about['key']].join(' '))).to.deep.equal(['7 PutKey n0', '7 PutKey n1']);
   });

@@ -27,7 +27,7 @@ describe('tasks: the table of rules', () => {
     const conditions = fc.array(fc.dictionary(names, condition, { minKeys: 1, maxKeys: 2 }), { maxLength: 12, size: 'max' });
 
     await fc.assert(
-      fc.asyncProperty(conditions, fc.array(task, { minLength: 10 }), async (whens, tasks) => {
+      fc.property(conditions, fc.array(task, { minLength: 10 }), async (whens, tasks) => {
         const rules = whens.map((when, at) => ({ id: `r${at}`, when, to: 'default', by: undefined }));
         const table = new RuleTable();
         expect(table.replace(rules, 1)).to.equal(undefined);

@@ -10,8 +10,8 @@ function bundling(refusal?: object) {
   const certify: (() => void)[] = [];
   const answers: unknown[] = [];
   const bundler = new Bundler({
-    opinions: { isLeftToMachines: () => true },
-    newVotes: {
+    ownBallots: { isLeftToMachines: () => true },
+    voteProposer: {
       refusal: () => undefined,
       openBundle: ({ length }: readonly unknown[], done: (answer: unknown) => void) =>
         done(refusal ?? { ok: true, value: `vote ${sizes.push(length)}` }),

@@ -153,8 +153,8 @@ describe('node: bundles of votes', () => {
     const timers: { job: () => void; ms: number }[] = [];
     const saves: ((answer: object) => void)[] = [];
     const bundler = new Bundler({
-      opinions: { isLeftToMachines: () => true },
-      newVotes: { refusal: () => undefined, openBundle: (_: unknown, done: () => void) => saves.push(done) },
+      ownBallots: { isLeftToMachines: () => true },
+      voteProposer: { refusal: () => undefined, openBundle: (_: unknown, done: () => void) => saves.push(done) },
       defer: (job: () => void, ms: number) => timers.push({ job, ms }),
     } as never);
 
@@ -170,8 +170,8 @@ describe('node: bundles of votes', () => {
   it('gather for longer, the more of them are undecided', () => {
     const waits: number[] = [];
     const bundler = new Bundler({
-      opinions: { isLeftToMachines: () => true },
-      newVotes: { refusal: () => undefined, openBundle: () => {} },
+      ownBallots: { isLeftToMachines: () => true },
+      voteProposer: { refusal: () => undefined, openBundle: () => {} },
       defer: (job: () => void, ms: number) => (waits.push(ms), job()),
     } as never);
 

@@ -11,7 +11,7 @@ type Guard = readonly [name: string, file: string, text: string, replacement: st
 const shown = 'coding/landing/shown-change';
 const gate = 'coding/landing/gate';
 const presence = 'coding/landing/presence';
-const holder = 'api/landings/holder';
+const holder = 'api/coding/landings/holder';
 
 const guards: readonly Guard[] = [
   ['the diff is computed again', shown, '!isSameOrAbsent(patch, diff.patch)', 'false', 'forged files'],
@@ -56,11 +56,11 @@ const guards: readonly Guard[] = [
   ['a landing fails on a red join', 'coding/landing/landing-task', 'target.refusal !== undefined', 'false', 'removes what'],
   ['dropped edits are noticed', 'coding/change/resolution', 'dropped.length || undefined', 'undefined', 'take sides'],
   ['text is shown as text', 'coding/git/diff', 'await hiddenTextIn(git, sections)', '[]', 'forged files'],
-  ['an empty change passes its predecessors on', 'api/landings/items', 'predecessors.add(earlier)', '', 'an empty one'],
+  ['an empty change passes its predecessors on', 'api/coding/landings/items', 'predecessors.add(earlier)', '', 'an empty one'],
   ['a holder names only a branch', holder, '!isBranchName(ownBranch)', 'false', 'an empty one'],
-  ['a repeated landing asks a worker', 'api/landings/starting', '!isRepeat ||', '!isRepeat || false &&', 'its pruning'],
-  ['only a review makes a revision', 'api/changes/find-change', 'at < 0', 'false', 'looks like a resolution'],
-  ['a resolution needs an approval', 'api/landings/items', 'return acceptResolutions ?', 'return true ?', 'no one approves'],
+  ['a repeated landing asks a worker', 'api/coding/landings/starting', '!isRepeat ||', '!isRepeat || false &&', 'its pruning'],
+  ['only a review makes a revision', 'api/coding/changes/find-change', 'at < 0', 'false', 'looks like a resolution'],
+  ['a resolution needs an approval', 'api/coding/landings/items', 'return acceptResolutions ?', 'return true ?', 'no one approves'],
   ['a holder reports only what may land', holder, 'version === lineage.newest &&', 'true ||', 'reports merges'],
   ['a holder gives back only what may land', holder, '!mayLand ||', '', 'gives changes back'],
   ["a holder's words reach no tool", holder, 'return cause ===', 'return request ? request : cause ===', 'gives changes back'],

@@ -3,7 +3,7 @@ import { faultOf } from '../../../src/byzantine/ballots/tally.ts';
 import { type Outcome, split, type Value, type Witness } from '../../../src/byzantine/ballots/witness.ts';
 import { type Certificate, checkCertificate, type Trust } from '../../../src/byzantine/certificates/certificate.ts';
 import type { MemberIndex } from '../../../src/byzantine/epoch.ts';
-import { byzantineQuorum, faultTolerance, weakQuorum } from '../../../src/byzantine/quorum.ts';
+import { byzantineQuorum, faultTolerance, honestPart } from '../../../src/byzantine/quorum.ts';
 import type { DurableVoteState } from '../../../src/byzantine/ready.ts';
 import { hold } from '../../violation.ts';
 import type { VoteFacts, VoteInvariant } from './invariant.ts';
@@ -159,7 +159,7 @@ export class DecidesInTime implements VoteInvariant {
   #calmView: number | undefined;
 
   constructor({ proposalFacts }: VoteFacts) {
-    this.#maxViews = proposalFacts.n + weakQuorum(proposalFacts.n);
+    this.#maxViews = proposalFacts.n + honestPart(proposalFacts.n);
   }
 
   onCalm(): void {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import * as z from 'zod';
-import { requestParts } from '../../contract/requests/parts.ts';
+import { requestParts } from '../../contract/request-parts.ts';
 import { taskBody } from '../../contract/requests/tasks.ts';
 import { isTaskId } from '../../core/ids.ts';
 import { weightOfJson } from '../../core/json-text.ts';

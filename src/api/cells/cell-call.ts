@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { bytesType } from '../../core/bytes.ts';
 import { cellsFrom } from '../../core/cell.ts';
 import { type Failure, failure, type FailureCode, QuorateError } from '../../core/errors.ts';
-import type { CellDirectory } from '../../node/members/cell-directory.ts';
+import type { CellBook } from '../../node/members/cell-book.ts';
 import type { NodeService } from '../../node/service.ts';
 import { problemOf } from '../problem.ts';
 import { isReadQuery, parsePart, type Route, type RouteAnswer, type RouteContext } from '../route.ts';
@@ -11,7 +11,7 @@ import type { Forwarder, Sending } from './forward.ts';
 /** The parts that all requests of one route share. */
 export interface CellRoute {
   readonly node: NodeService;
-  readonly book: CellDirectory;
+  readonly book: CellBook;
   readonly forwarder: Forwarder;
   readonly route: Route;
 }
@@ -27,7 +27,7 @@ const waitSchema = z.object({ waitMs: z.number().optional(), wait: z.number().op
 /** One request at a node of a cluster with cells. It can be given to any cell, also with another query or body. */
 export class CellCall {
   readonly node: NodeService;
-  readonly own: CellDirectory;
+  readonly own: CellBook;
   readonly route: Route;
   readonly params: Readonly<Record<string, string>>;
   readonly query: Sending['query'];

@@ -5,7 +5,7 @@ import { noQuery } from '../../contract/requests/general.ts';
 import { copiedTokenBody, tokenParams } from '../../contract/requests/tokens.ts';
 import { failure, QuorateError } from '../../core/errors.ts';
 import { backgroundTimers } from '../../core/system-time.ts';
-import type { CellDirectory } from '../../node/members/cell-directory.ts';
+import type { CellBook } from '../../node/members/cell-book.ts';
 import type { NodeService } from '../../node/service.ts';
 import { wrongCell } from '../../state/cells.ts';
 import type { Tls } from '../port/client-port.ts';
@@ -30,12 +30,7 @@ const portsWith = (tls: Reach['tls'] = () => undefined): CellPorts => ({
 });
 
 /** The routes of a node of a cluster with cells: each request goes to the cells that hold what it is about. */
-export function acrossCells(
-  node: NodeService,
-  book: CellDirectory,
-  routes: readonly Route[],
-  { tls, ports = portsWith(tls) }: Reach,
-): Route[] {
+export function acrossCells(node: NodeService, book: CellBook, routes: readonly Route[], { tls, ports = portsWith(tls) }: Reach): Route[] {
   const forwarder = new Forwarder(book, ports);
   return [...routes, ...ownRoutes(node, book)].map((each) => routed({ node, book, forwarder, route: each }));
 }
@@ -90,7 +85,7 @@ function routed(shared: CellRoute): Route {
 
 const unchecked = failure('forbidden', 'a node of another cell asks for tokens, and this one does not; set auth = "token" on all nodes');
 
-const ownRoutes = (node: NodeService, book: CellDirectory): Route[] => [
+const ownRoutes = (node: NodeService, book: CellBook): Route[] => [
   route({
     method: 'GET',
     path: '/v1/cells',

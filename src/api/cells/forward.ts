@@ -7,7 +7,7 @@ import type { Surroundings } from '../../client/surroundings.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
 import { parsedBytesOf } from '../../core/json-text.ts';
 import { SharedCapacity } from '../../intake/shared-capacity.ts';
-import type { CellDirectory } from '../../node/members/cell-directory.ts';
+import type { CellBook } from '../../node/members/cell-book.ts';
 import { tokenIdIn } from '../../state/tokens.ts';
 import { bearerOf } from '../callers.ts';
 import { smallAnswerBytes, smallBodyBytes } from '../port/open-requests.ts';
@@ -74,14 +74,14 @@ const maxWaits = 4096;
 
 /** Sends requests to the voters of other cells, in the name of the client and with no rights but its token. */
 export class Forwarder {
-  readonly #book: CellDirectory;
+  readonly #book: CellBook;
   readonly #ports: CellPorts;
   readonly #ways = new Map<number, { readonly endpoints: readonly string[]; readonly http: ClusterHttp }>();
   readonly #waits = new Map<number, SharedCapacity<string | undefined>>();
   /** By cell and token, while that has open requests. */
   readonly #semaphores = new Map<string, { readonly semaphore: Semaphore; open: number }>();
 
-  constructor(book: CellDirectory, ports: CellPorts) {
+  constructor(book: CellBook, ports: CellPorts) {
     this.#book = book;
     this.#ports = { ...ports, fetch: async (url, init) => bounded(await ports.fetch(url, init)) };
   }

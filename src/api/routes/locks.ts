@@ -1,6 +1,6 @@
 import { indexAnswer } from '../../contract/answers/general.ts';
 import { brokenLockAnswer, lockAnswer, standingAnswer, ticketAnswer } from '../../contract/answers/locks.ts';
-import { answerParts } from '../../contract/answers/parts.ts';
+import { answerParts } from '../../contract/answer-parts.ts';
 import { noQuery } from '../../contract/requests/general.ts';
 import { keyListQuery, keyQuery } from '../../contract/requests/keys.ts';
 import { endQuery, lockParams, ticketBody, ticketParams, turnQuery } from '../../contract/requests/locks.ts';

@@ -4,7 +4,7 @@ import { mailboxAnswer, sentAnswer } from '../../contract/answers/messages.ts';
 import { idParams } from '../../contract/requests/agents.ts';
 import { noQuery } from '../../contract/requests/general.ts';
 import { messageBody } from '../../contract/requests/messages.ts';
-import { requestParts } from '../../contract/requests/parts.ts';
+import { requestParts } from '../../contract/request-parts.ts';
 import { swarmParams } from '../../contract/requests/swarms.ts';
 import { type AgentId, agentId, type LogIndex } from '../../core/ids.ts';
 import type { NodeService } from '../../node/service.ts';

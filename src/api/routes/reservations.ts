@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { indexAnswer } from '../../contract/answers/general.ts';
-import { answerParts } from '../../contract/answers/parts.ts';
+import { answerParts } from '../../contract/answer-parts.ts';
 import { reservationAnswer, reservedAnswer } from '../../contract/answers/reservations.ts';
 import { noQuery } from '../../contract/requests/general.ts';
-import { requestParts } from '../../contract/requests/parts.ts';
+import { requestParts } from '../../contract/request-parts.ts';
 import { reserveBody } from '../../contract/requests/reservations.ts';
 import type { ViewOf } from '../../contract/view.ts';
 import { failure, QuorateError } from '../../core/errors.ts';

@@ -22,8 +22,8 @@ export class HedgedDials {
   }
 
   /**
-   * Connects to the first endpoint after `delayMs`, and to each other one `hedgeAfterMs` later. The `shunned` ones follow
-   * after `farMs`: a near node that can't serve would otherwise overtake the far ones each time.
+   * Connects to the first endpoint after `delayMs`, and to each other one `hedgeAfterMs` later. The `shunned` ones
+   * follow after `farMs`: a near node that can't serve would otherwise overtake the far ones each time.
    */
   start([endpoint, ...others]: readonly string[], delayMs: number, shunned: readonly string[] = []): void {
     if (endpoint === undefined) {

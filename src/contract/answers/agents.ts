@@ -1,6 +1,6 @@
 import * as z from 'zod';
+import { answerParts } from '../answer-parts.ts';
 import { seatCheckpoint } from './groups.ts';
-import { answerParts } from './parts.ts';
 
 const { index, text, ms, node, missingCells, named, pageOf } = answerParts;
 

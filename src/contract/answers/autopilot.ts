@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { reasons, states } from '../../placement/finding.ts';
+import { answerParts } from '../answer-parts.ts';
 import { policyFields } from '../requests/autopilot.ts';
-import { answerParts } from './parts.ts';
 
 const { named } = answerParts;
 

@@ -1,12 +1,12 @@
 import * as z from 'zod';
 import { batchStates } from '../../tasks/batches.ts';
 import { taskStates } from '../../tasks/task.ts';
+import { answerParts } from '../answer-parts.ts';
 import { changeSummary } from '../coding/reviews.ts';
 import { exactCells } from '../exact-cells.ts';
 import { gapsAnswer } from '../history.ts';
 import { sourceAnswer } from '../source.ts';
 import { instructionFields } from './instructions.ts';
-import { answerParts } from './parts.ts';
 import { agreementFields, refusalAnswer } from './tasks.ts';
 
 const { text, count, date, ms, named, pageOf } = answerParts;

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { handlerOptions } from '../../tasks/task-options.ts';
 import { taskStates } from '../../tasks/task.ts';
+import { answerParts } from '../answer-parts.ts';
 import { instructionFields } from './instructions.ts';
-import { answerParts } from './parts.ts';
 import { optionFields } from './tasks.ts';
 
 const { text, ms, named, listOf, count } = answerParts;

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { answerParts } from './parts.ts';
+import { answerParts } from '../answer-parts.ts';
 
 const { index, text, ms, flag, named, pageOf } = answerParts;
 

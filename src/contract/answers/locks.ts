@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { ticketEnds } from '../../state/locks.ts';
-import { answerParts } from './parts.ts';
+import { answerParts } from '../answer-parts.ts';
 
 const { index, text, int, date, named } = answerParts;
 

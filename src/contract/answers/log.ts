@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { maxTermRuns } from '../../raft/term-runs.ts';
-import { answerParts } from './parts.ts';
+import { answerParts } from '../answer-parts.ts';
 
 const { index, text, int, count, flag, date, named, listOf } = answerParts;
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { scopes } from '../../state/tokens.ts';
+import { answerParts } from '../answer-parts.ts';
 import { machineKinds } from '../requests/machines.ts';
-import { answerParts } from './parts.ts';
 
 const { text, listOf } = answerParts;
 

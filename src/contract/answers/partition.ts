@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { splitClasses } from '../../partition/classify.ts';
+import { answerParts } from '../answer-parts.ts';
 import { gossipWrite } from './agents.ts';
-import { answerParts } from './parts.ts';
 import { partitionState } from './status.ts';
 
 const { index, text, int, ms, flag, named, listOf } = answerParts;

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { taskStates } from '../../tasks/task.ts';
-import { answerParts } from './parts.ts';
+import { answerParts } from '../answer-parts.ts';
 
 const { int, date, named, pageOf } = answerParts;
 

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { fillLevels, historyModes } from '../../tasks/queues.ts';
 import { strategyNames } from '../../tasks/strategies/all.ts';
+import { answerParts } from '../answer-parts.ts';
 import { indexAnswer } from './general.ts';
-import { answerParts } from './parts.ts';
 
 const { text, int, number, date, named, pageOf } = answerParts;
 

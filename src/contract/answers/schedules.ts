@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { answerParts } from './parts.ts';
+import { answerParts } from '../answer-parts.ts';
 import { scheduledTask } from './tasks.ts';
 
 const { text, date, named, pageOf } = answerParts;

@@ -1,6 +1,6 @@
 import * as z from 'zod';
+import { answerParts } from '../answer-parts.ts';
 import { memberAnswer } from './members.ts';
-import { answerParts } from './parts.ts';
 
 const { index, text, ms, named } = answerParts;
 

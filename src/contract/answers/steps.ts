@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { stepKinds, waitKinds } from '../../core/steps.ts';
-import { answerParts } from './parts.ts';
+import { answerParts } from '../answer-parts.ts';
 
 const { text, date, named, gaps } = answerParts;
 

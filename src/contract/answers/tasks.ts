@@ -2,8 +2,8 @@ import * as z from 'zod';
 import { failureCodes } from '../../core/errors.ts';
 import { type ClientOption, clientOptions } from '../../tasks/task-options.ts';
 import { taskStates } from '../../tasks/task.ts';
+import { answerParts } from '../answer-parts.ts';
 import { instructionFields } from './instructions.ts';
-import { answerParts } from './parts.ts';
 
 const { index, text, ms, gaps, named, listOf, pageOf } = answerParts;
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { scopes } from '../../state/tokens.ts';
-import { answerParts } from './parts.ts';
+import { answerParts } from '../answer-parts.ts';
 
 const { text, ms, listOf } = answerParts;
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { taskStates } from '../../tasks/task.ts';
+import { answerParts } from '../answer-parts.ts';
 import { gapsAnswer } from '../history.ts';
-import { answerParts } from './parts.ts';
 
 const { text, int, date, named } = answerParts;
 

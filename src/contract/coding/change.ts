@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { changeFactsFile } from '../../tasks/history-records.ts';
-import { requestParts } from '../requests/parts.ts';
+import { requestParts } from '../request-parts.ts';
 import { commitSchema } from '../source.ts';
 
 // The formats of `agent run --worktree`, which workers write and reviewers read. To nodes they are ordinary data.

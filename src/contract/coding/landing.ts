@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { landingLimits } from '../../core/landing.ts';
 import { maxNameLength, maxReviewLength } from '../../state/bounds.ts';
-import { answerParts } from '../answers/parts.ts';
-import { requestParts } from '../requests/parts.ts';
+import { answerParts } from '../answer-parts.ts';
+import { requestParts } from '../request-parts.ts';
 import { commitSchema } from '../source.ts';
 import { answeredSchema, type Change, changeSchema, returnCauses, slugSchema } from './change.ts';
 

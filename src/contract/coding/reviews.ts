@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { maxNameLength, maxReviewLength } from '../../state/bounds.ts';
 import { judgements } from '../../tasks/history-records.ts';
-import { answerParts } from '../answers/parts.ts';
+import { answerParts } from '../answer-parts.ts';
 import { commitSchema } from '../source.ts';
 import { baseSchema, changeSchema } from './change.ts';
 import { landingNoteSchema } from './landing.ts';

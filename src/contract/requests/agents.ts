@@ -12,7 +12,7 @@ import {
   softTtlRule,
   ttlMs,
 } from '../../state/bounds.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { name, taskName, tag, pathTag, tags, labels, index, count, list, consistency, limit, cursor } = requestParts;
 

@@ -3,7 +3,7 @@ import { inputBounds } from '../../state/bounds.ts';
 import { failedStates, maxTasksPerCommand, taskStates } from '../../tasks/task.ts';
 import { exactCells } from '../exact-cells.ts';
 import { switched } from '../history.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 import { retryBody, taskBody, taskLabelsBody } from './tasks.ts';
 
 const { name, taskName, whole, count, consistency, limit, cursor } = requestParts;

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { maxGuardedPayloadLength, maxSubjectLength } from '../../wire/limits.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { name, count, consistency, limit } = requestParts;
 

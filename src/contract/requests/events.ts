@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { commaSeparated, requestParts } from './parts.ts';
+import { commaSeparated, requestParts } from '../request-parts.ts';
 
 const { count } = requestParts;
 

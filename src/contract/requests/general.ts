@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { switched } from '../history.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { count, durationText, msOf, consistency, viewed, limit, cursor } = requestParts;
 

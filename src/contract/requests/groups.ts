@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { digestLength, maxKeyLength } from '../../state/bounds.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { name, pathTag, message, index } = requestParts;
 

@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { isReachableKey, keyTtlMs, maxKeyChanges, maxKeyLength } from '../../state/bounds.ts';
 import { areOfDifferentKeys, changeRule, isOneChange } from '../../state/commands/transact-keys.ts';
+import { requestParts } from '../request-parts.ts';
 import { lockCondition } from './locks.ts';
-import { requestParts } from './parts.ts';
 
 const { index, count, duration, consistency, limit, cursor } = requestParts;
 

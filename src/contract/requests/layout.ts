@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { maxRegions, maxVoters, regionPattern } from '../../placement/layout.ts';
-import { recordOf } from './parts.ts';
+import { recordOf } from '../request-parts.ts';
 
 const region = z.string().regex(regionPattern, 'must be a letter, then at most 62 letters, digits and . _ -');
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { lockBounds } from '../../state/bounds.ts';
 import { isLockName, lockNameRule } from '../../state/locks.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { index, whole, duration } = requestParts;
 

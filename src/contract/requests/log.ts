@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { count, limit } = requestParts;
 

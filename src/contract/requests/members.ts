@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { dayMs } from '../../core/time.ts';
 import { maxKeyLength } from '../../state/bounds.ts';
+import { requestParts } from '../request-parts.ts';
 import { httpUrl } from '../url.ts';
 import { certificateField } from './decisions.ts';
-import { requestParts } from './parts.ts';
 
 const { name, labels, peerId } = requestParts;
 

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { maxMessageLength } from '../../state/bounds.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { name, taskName } = requestParts;
 

@@ -3,7 +3,7 @@ import { maxAmount, maxNameLength, maxNoteLength, queueBounds, unitPattern } fro
 import { allDeadTasks, maxUnits } from '../../tasks/limits.ts';
 import { historyModes } from '../../tasks/queues.ts';
 import { strategyNames } from '../../tasks/strategies/all.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 import { taskBody } from './tasks.ts';
 
 const { name, tag, tags, whole } = requestParts;

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { maxNoteLength, reservationBounds } from '../../state/bounds.ts';
 import { isPattern, patternRule } from '../../state/reservations.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { name, index } = requestParts;
 

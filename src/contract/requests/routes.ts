@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { queueBounds, ruleBounds, taskLabels } from '../../state/bounds.ts';
-import { recordOf, requestParts } from './parts.ts';
+import { recordOf, requestParts } from '../request-parts.ts';
 import { taskBody, taskLabelsBody } from './tasks.ts';
 
 const { name, index, whole } = requestParts;

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { maxNameLength, maxScheduleNameLength } from '../../state/bounds.ts';
 import { hasKeyIfInOrder, inOrderRule } from '../../state/input-rules.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 import { taskBody } from './tasks.ts';
 
 const { name } = requestParts;

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { nodeId } from '../../core/ids.ts';
 import { maxSealedLength, maxShareLength, maxShares } from '../../state/bounds.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { peerId, index } = requestParts;
 

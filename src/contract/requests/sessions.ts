@@ -1,8 +1,8 @@
 import * as z from 'zod';
 import { sessionPrefix } from '../../core/reserved-names.ts';
 import { isReachableKey, maxKeyLength } from '../../state/bounds.ts';
+import { requestParts } from '../request-parts.ts';
 import { keyTtl, touchCondition } from './keys.ts';
-import { requestParts } from './parts.ts';
 
 const { index } = requestParts;
 

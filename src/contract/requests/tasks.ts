@@ -31,7 +31,7 @@ import type { ClientOption } from '../../tasks/task-options.ts';
 import { taskStates } from '../../tasks/task.ts';
 import { maxOutputOffset } from '../../wire/output.ts';
 import { historyFilterFields } from '../history.ts';
-import { recordOf, requestParts } from './parts.ts';
+import { recordOf, requestParts } from '../request-parts.ts';
 
 const { name, taskName, tag, tags, index, duration, consistency, limit } = requestParts;
 

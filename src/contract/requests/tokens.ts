@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { maxDelayMs, maxKeyLength, maxNameLength } from '../../state/bounds.ts';
 import { scopes } from '../../state/tokens.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { tag } = requestParts;
 

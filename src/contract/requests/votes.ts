@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { dayMs } from '../../core/time.ts';
-import { requestParts } from './parts.ts';
+import { requestParts } from '../request-parts.ts';
 
 const { duration, maxWaitMs, viewed, limit } = requestParts;
 

@@ -19,7 +19,7 @@ export const startLogCheck = (clusterId: string, start: ChainHead): TrailCheck =
   new TrailCheck(nodeKeys(new Uint8Array(32)), clusterId, start);
 
 /** A command in the log. */
-export interface AuditedCommand {
+export interface Deed {
   readonly index: number;
   readonly at: string | undefined;
   /** The token that gave it, `leader`, or the session of a client or node. */
@@ -56,13 +56,10 @@ const subjects = [
 ];
 
 /** The commands of an entry, and who gave them. */
-export const auditedCommandsOf = (entry: Entry): readonly AuditedCommand[] => describeEntry(entry, () => ({}));
+export const deedsOf = (entry: Entry): readonly Deed[] => describeEntry(entry, () => ({}));
 
 /** The same, with the further fields that `detailsOf` picks from each command. */
-export function describeEntry(
-  { index, count, kind, data }: Entry,
-  detailsOf: (command: SingleCommand) => object,
-): readonly AuditedCommand[] {
+export function describeEntry({ index, count, kind, data }: Entry, detailsOf: (command: SingleCommand) => object): readonly Deed[] {
   if (kind === 'guarded') {
     const { ts, subject, kind: what } = decodeGuarded(data) ?? { ts: undefined, subject: '', kind: 'malformed' };
     return [{ index, at: timeOf(ts), by: 'the members', what: what === endOfVote.kind ? 'EndVote' : what, about: { subject } }];
@@ -71,7 +68,7 @@ export function describeEntry(
   if (changes.length > 0) return changes.map((change) => ({ index, at: undefined, by: 'leader', what: kind, about: { ...change } }));
   if (kind !== 'command') return [{ index, at: undefined, by: 'leader', what: kind, about: {} }];
   const { ts, commands = [] } = decodeEntry(data) ?? {};
-  return commands.flatMap((each, i): AuditedCommand | AuditedCommand[] => {
+  return commands.flatMap((each, i): Deed | Deed[] => {
     const place = { index: index - count + 1 + i, at: timeOf(ts) };
     if (each instanceof Flaw) return { ...place, by: 'unknown', what: 'malformed', about: {} };
     const { command, session, by }: SessionCommand & { readonly by?: string | undefined } = each;

@@ -7,7 +7,7 @@ import type { RaftLogView } from '../../raft/raft-log.ts';
 import type { SingleCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
 import { decodeEntry } from '../../wire/commands.ts';
-import { type AuditedCommand, describeEntry } from './audited-log.ts';
+import { type Deed, describeEntry } from './audited-log.ts';
 
 // Limits of one index, so that a page of a thousand stays small.
 const maxCommands = 20;
@@ -61,7 +61,7 @@ function valuesOf(command: SingleCommand): object {
   return 'lock' in command ? { lock: command.lock } : {};
 }
 
-const contentOf = (deeds: readonly AuditedCommand[]): Pick<ViewOf<typeof logEntry>, 'at' | 'commands' | 'omitted'> => ({
+const contentOf = (deeds: readonly Deed[]): Pick<ViewOf<typeof logEntry>, 'at' | 'commands' | 'omitted'> => ({
   at: deeds[0]?.at,
   commands: deeds.slice(0, maxCommands).map(({ what, by, about }) => ({ what, by, about: shortFields(about) })),
   omitted: deeds.length > maxCommands ? deeds.length - maxCommands : undefined,

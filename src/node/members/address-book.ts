@@ -1,4 +1,4 @@
-import { weakQuorum } from '../../byzantine/quorum.ts';
+import { honestPart } from '../../byzantine/quorum.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { textOfMembers } from '../../crypto/roster-text.ts';
 import { members } from '../../raft/configuration.ts';
@@ -60,7 +60,7 @@ export class AddressBook {
       return answer !== undefined && textOfMembers(answer.members) === text ? answer.index : [];
     });
     // The lowest index: a liar that agrees must not keep this node from believing later rosters.
-    if (agreeing.length >= weakQuorum(voters.length)) this.#told = { index: Math.min(...agreeing), members: roster.members };
+    if (agreeing.length >= honestPart(voters.length)) this.#told = { index: Math.min(...agreeing), members: roster.members };
     return true;
   }
 

@@ -5,7 +5,7 @@ import { fieldsOf, sortedEntries } from '../../crypto/roster-text.ts';
 import { isSignedBy, labelledText } from '../../crypto/signed-text.ts';
 import type { MemberInfo } from '../../state/members.ts';
 import type { Identity } from '../../transport/identity.ts';
-import type { CellRecord } from './cell-directory.ts';
+import type { CellRecord } from './cell-book.ts';
 import type { Genesis } from './genesis.ts';
 
 /**

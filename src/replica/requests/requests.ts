@@ -261,8 +261,8 @@ export class Requests {
   }
 
   /**
-   * The leader sends each commit at once only to followers that pass on requests (`HeardPeers.hasClients`). Watchers and
-   * open claims cause none, so an empty batch stands for them.
+   * The leader sends each commit at once only to followers that pass on requests (`HeardPeers.hasClients`). Watchers
+   * and open claims cause none, so an empty batch stands for them.
    */
   #tellWaiting(leader: NodeId, nowMs: number): void {
     const { id, outbox, electionTimeoutMs } = this.#context;

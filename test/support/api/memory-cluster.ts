@@ -10,7 +10,7 @@ import { type AgentId, nodeId } from '../../../src/core/ids.ts';
 import { silentLogger } from '../../../src/core/logger.ts';
 import type { Timers } from '../../../src/core/time.ts';
 import { type StreamLimits, streamLimitsOf } from '../../../src/intake/stream-limits.ts';
-import { CellDirectory } from '../../../src/node/members/cell-directory.ts';
+import { CellBook } from '../../../src/node/members/cell-book.ts';
 import type { BeatCommand, Interruption, NodeStatus } from '../../../src/node/service.ts';
 import { waitUntil } from '../../../src/node/waits.ts';
 import { LockServer } from '../../../src/node/work/lock-server.ts';
@@ -222,7 +222,7 @@ export class MemoryCluster implements Surroundings {
     };
     const cell = { number: this.cells.findIndex((urls) => urls.includes(node.url)), of: this.cells.length };
     return {
-      ...(cell.of > 0 && { cells: Object.assign(new CellDirectory(cell, () => []), { map: () => ({ ...cell, endpoints: this.cells }) }) }),
+      ...(cell.of > 0 && { cells: Object.assign(new CellBook(cell, () => []), { map: () => ({ ...cell, endpoints: this.cells }) }) }),
       get leader() {
         return node.isCutOff ? undefined : nodeId('n1');
       },

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { type Change, changeFiles, changeSchema, type Revision, revisionSchema } from '../../../contract/coding/change.ts';
 import { isBranchName, type LandingNote, landingNoteSchema } from '../../../contract/coding/landing.ts';
-import { requestParts } from '../../../contract/requests/parts.ts';
+import { requestParts } from '../../../contract/request-parts.ts';
 import { failure, QuorateError } from '../../../core/errors.ts';
 import { jsonIn } from '../../../core/parse-json.ts';
 import type { NodeService } from '../../../node/service.ts';

@@ -1,10 +1,10 @@
 import * as z from 'zod';
-import { namePattern, nameRule, taskIdPattern } from '../../core/ids.ts';
-import { compact } from '../../core/object-of.ts';
-import { isStepName, stepNameRule } from '../../core/steps.ts';
-import { isReachableKey, maxKeyLength, maxLabelLength, maxTags } from '../../state/bounds.ts';
-import { isTag, protoRule, tagRule } from '../../state/input-rules.ts';
-import { maxBroadcastLength } from '../../wire/limits.ts';
+import { namePattern, nameRule, taskIdPattern } from '../core/ids.ts';
+import { compact } from '../core/object-of.ts';
+import { isStepName, stepNameRule } from '../core/steps.ts';
+import { isReachableKey, maxKeyLength, maxLabelLength, maxTags } from '../state/bounds.ts';
+import { isTag, protoRule, tagRule } from '../state/input-rules.ts';
+import { maxBroadcastLength } from '../wire/limits.ts';
 
 /** Longest wait of a blocking read. */
 const maxWaitMs = 60_000;

@@ -9,7 +9,7 @@ export interface CellRecord {
 }
 
 /** A node's cell, and where the voters of all cells take requests. A node has none if its cluster has one cell. */
-export class CellDirectory implements Cell {
+export class CellBook implements Cell {
   readonly number: number;
   readonly of: number;
   readonly #members: () => readonly CurrentMember[];
@@ -43,5 +43,5 @@ export class CellDirectory implements Cell {
   }
 }
 
-export const cellDirectoryOf = ({ cell }: Pick<Genesis, 'cell'>, members: () => readonly CurrentMember[]): CellDirectory | undefined =>
-  cell === undefined || cell.of === 1 ? undefined : new CellDirectory(cell, members);
+export const bookOf = ({ cell }: Pick<Genesis, 'cell'>, members: () => readonly CurrentMember[]): CellBook | undefined =>
+  cell === undefined || cell.of === 1 ? undefined : new CellBook(cell, members);
