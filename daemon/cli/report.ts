@@ -89,7 +89,7 @@ const commandsFor: ReadonlyMap<string, readonly string[]> = new Map([
   ['get', ['kv get', 'task get']],
 ]);
 
-const maxNamed = 4;
+const maxSuggestedCommands = 4;
 
 /**
  * Names the commands that an unknown first word stands for: by its meaning, or because it is a verb of other commands.
@@ -97,6 +97,6 @@ const maxNamed = 4;
  */
 function meantBy(word: string, program: Command): string | undefined {
   const withVerb = program.commands.filter((noun) => noun.commands.some((verb) => verb.name() === word));
-  const meant = (commandsFor.get(word) ?? withVerb.map((noun) => `${noun.name()} ${word}`)).slice(0, maxNamed);
+  const meant = (commandsFor.get(word) ?? withVerb.map((noun) => `${noun.name()} ${word}`)).slice(0, maxSuggestedCommands);
   return meant.length === 0 ? undefined : `did you mean ${meant.map((command) => `\`quorate ${command}\``).join(' or ')}?`;
 }

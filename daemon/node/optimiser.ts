@@ -49,19 +49,19 @@ function limitOldGrowth(percent: number): void {
 function collectSoon(): void {
   setFlagsFromString('--incremental-marking-soft-trigger=1');
   new PerformanceObserver((collections, observer) => {
-    if (!collections.getEntries().some(isFull)) return;
+    if (!collections.getEntries().some(isFullCollection)) return;
     setFlagsFromString('--incremental-marking-soft-trigger=0');
     observer.disconnect();
   }).observe({ type: 'gc' });
 }
 
-function isFull(collection: PerformanceEntry): boolean {
+function isFullCollection(collection: PerformanceEntry): boolean {
   const detail = 'detail' in collection ? collection.detail : undefined;
   return typeof detail === 'object' && detail !== null && 'kind' in detail && detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }
 
 /** V8 doubles a semi-space. From this size on, it would then exceed 16 MB. */
-const lastBytes = 12 * 2 ** 20;
+const maxGrowingSemiSpaceBytes = 12 * 2 ** 20;
 
 /**
  * Keeps V8's young generation small. A running process can't change `--max-semi-space-size`,
@@ -70,7 +70,7 @@ const lastBytes = 12 * 2 ** 20;
 function limitYoungGeneration(): void {
   let factor = 2;
   new PerformanceObserver(() => {
-    const wanted = semiSpaceBytes() < lastBytes ? 2 : 1;
+    const wanted = semiSpaceBytes() < maxGrowingSemiSpaceBytes ? 2 : 1;
     if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
     factor = wanted;
   }).observe({ type: 'gc' });

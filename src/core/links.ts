@@ -13,12 +13,12 @@ export const directMembers = 64;
 /** A link flaps if it is lost this often without a rest (docs/decisions/0015-damped-links.md). */
 export const flapLosses = 3;
 /** A loss this long after the last one begins a new count. Otherwise a relapse in one heal would hold up the next. */
-const restMs = 5000;
+const flapRestMs = 5000;
 /** The longest time from the first loss of a flapping link to its third. */
-export const flapWindowMs = (flapLosses - 1) * restMs;
+export const flapWindowMs = (flapLosses - 1) * flapRestMs;
 /** How long a flapping link stays lost. */
 export const flapHoldMs = 10_000;
 
 /** The times of a link's losses that count after one more, the newest last. */
 export const withLoss = (losses: readonly number[], nowMs: number): readonly number[] =>
-  nowMs - (losses.at(-1) ?? -Infinity) < restMs ? [...losses, nowMs].slice(-flapLosses) : [nowMs];
+  nowMs - (losses.at(-1) ?? -Infinity) < flapRestMs ? [...losses, nowMs].slice(-flapLosses) : [nowMs];

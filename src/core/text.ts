@@ -1,3 +1,5 @@
+// Small functions on text: wording, order, search, escaping and patterns.
+
 /** The form of a noun that goes with a count. */
 export const nounFor = (count: number, one: string, many = `${one}s`): string => (count === 1 ? one : many);
 
@@ -22,7 +24,7 @@ export const shellWord = (text: string): string => `'${text.replaceAll("'", Stri
 /** Control and invisible characters. They can hide text, or turn it around. */
 const unseen = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
-/** Escapes them as in JSON, except those in `kept`. */
+/** Escapes control and invisible characters as in JSON, except those in `kept`. */
 export const escapeUnseen = (text: string, kept: string): string =>
   text.replaceAll(unseen, (found) => (kept.includes(found) ? found : found.replaceAll(/[^]/g, escapeUnit)));
 

@@ -17,13 +17,13 @@ export const pickTraceHeaders = (fields: { readonly [Name in keyof TraceHeaders]
 /** The four fields of version 00. A later version may have further ones. */
 export const traceparentForm =
   /^(?:[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}|(?!00)[\da-f]{2}-[\da-f]{32}-[\da-f]{16}-[\da-f]{2}-[ -~]*)$/;
-const knownLength = 55;
+const traceparentLength = 55;
 
-const asVersionZero = (text: string): string => `00${text.slice(2, knownLength)}`;
+const asVersionZero = (text: string): string => `00${text.slice(2, traceparentLength)}`;
 
 /** The text as a task can keep it. */
 export const withoutLaterFields = (text: string): string =>
-  text.length > knownLength && traceparentForm.test(text) ? asVersionZero(text) : text;
+  text.length > traceparentLength && traceparentForm.test(text) ? asVersionZero(text) : text;
 
 /** The context to pass on, in version 00. Undefined if the standard calls the text invalid. */
 export function validTraceparent(text: string | undefined): string | undefined {
@@ -36,26 +36,26 @@ export function validTraceparent(text: string | undefined): string | undefined {
 
 /** The length that the standard asks every system to pass on. */
 export const maxTracestateLength = 512;
-const maxMembers = 32;
+const maxTracestateMembers = 32;
 /** If a list is too long, members of more than this length go first. */
 const longMemberLength = 128;
 
-const memberPattern = /^[a-z\d][a-z\d_*/@-]{0,255}=[ -+\--<>-~]{1,256}$/;
+const tracestateMemberPattern = /^[a-z\d][a-z\d_*/@-]{0,255}=[ -+\--<>-~]{1,256}$/;
 
-const membersOf = (text: string): string[] => text.split(',').flatMap((member) => member.replace(/^[ \t]+/, '').trimEnd() || []);
+const tracestateMembersOf = (text: string): string[] => text.split(',').flatMap((member) => member.replace(/^[ \t]+/, '').trimEnd() || []);
 
 /** Whether a text can be the field of a task. It reaches headers and variables as it is. */
 export function isTracestate(text: string): boolean {
   if (text.length > maxTracestateLength || !/^[ -~]+$/.test(text)) return false;
-  const members = membersOf(text);
-  return members.length > 0 && members.length <= maxMembers && members.every((member) => memberPattern.test(member));
+  const members = tracestateMembersOf(text);
+  return members.length > 0 && members.length <= maxTracestateMembers && members.every((member) => tracestateMemberPattern.test(member));
 }
 
 /** The valid members of a header, as far as they fit. Undefined if none is left. */
 export function fittingTracestate(header: string): string | undefined {
-  const members = membersOf(header)
-    .filter((member) => memberPattern.test(member))
-    .slice(0, maxMembers);
+  const members = tracestateMembersOf(header)
+    .filter((member) => tracestateMemberPattern.test(member))
+    .slice(0, maxTracestateMembers);
   // Without a long member, the index is -1, and the last member goes.
   const lastLong = (): number => members.findLastIndex((member) => member.length > longMemberLength);
   while (members.join(',').length > maxTracestateLength) members.splice(lastLong(), 1);

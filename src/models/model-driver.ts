@@ -210,11 +210,11 @@ function minimalRequest(failedBytes: number, answeredBytes: number): ChatRequest
 }
 
 /** Twice the time within which a limit per minute ends. */
-const persistenceMs = 120_000;
+const quotaPersistenceMs = 120_000;
 /** Two refusals with an idle night between them prove nothing. */
-const minRounds = 4;
+const minQuotaRounds = 4;
 /** Requests that are refused within this time count as one round. */
-const roundMs = 1000;
+const quotaRoundMs = 1000;
 
 /**
  * Tells the two meanings of 429 `insufficient_quota` apart by whether it persists. OpenAI means an account without
@@ -229,13 +229,13 @@ export class QuotaRefusals {
     if (reply.tokens !== undefined) this.#series = undefined;
     if (reply.mayLackCredit !== true) return reply;
     const { firstMs, lastRoundMs, rounds } = this.#series ?? { firstMs: nowMs, lastRoundMs: -Infinity, rounds: 0 };
-    if (nowMs - lastRoundMs < roundMs) return reply;
+    if (nowMs - lastRoundMs < quotaRoundMs) return reply;
     this.#series = { firstMs, lastRoundMs: nowMs, rounds: rounds + 1 };
-    if (this.#series.rounds < minRounds || nowMs - firstMs < persistenceMs) return reply;
+    if (this.#series.rounds < minQuotaRounds || nowMs - firstMs < quotaPersistenceMs) return reply;
     return {
       ...reply,
       is: 'setup',
-      text: `${reply.text}; it has done so for over ${persistenceMs / 60_000} minutes, so check the account's credit`,
+      text: `${reply.text}; it has done so for over ${quotaPersistenceMs / 60_000} minutes, so check the account's credit`,
     };
   }
 }

@@ -306,7 +306,7 @@ export class Dialer {
 }
 
 /** How long a client still counts as part of a fleet at a node that is not crowded: the others may be on their way. */
-const lastsMs = 30_000;
+const fleetLastsMs = 30_000;
 /**
  * A node that takes in a fleet is slow. So it is the only one tried for `aloneMs`, and is not left within `stayMs`.
  * The ticks of a stream are `restMs` further apart, because one process may have thousands of streams.
@@ -331,7 +331,7 @@ class FleetDetector {
 
   onGreeting(isCrowded: boolean): void {
     if (isCrowded) this.#node = { is: 'crowded' };
-    else if (this.#node.is === 'crowded') this.#node = { is: 'roomy', fleetEndsMs: this.#clock.now() + lastsMs };
+    else if (this.#node.is === 'crowded') this.#node = { is: 'roomy', fleetEndsMs: this.#clock.now() + fleetLastsMs };
   }
 }
 

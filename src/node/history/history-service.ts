@@ -134,8 +134,8 @@ export class HistoryService implements NodeHistory {
 }
 
 /** Each read keeps one of Node's threads for files busy, which the log needs too. */
-const maxRunning = 4;
-const maxWaiting = 256;
+const maxRunningReads = 4;
+const maxWaitingReads = 256;
 
 /** Lets the reads of the history run a few at a time, in their order. */
 export class ReadLimiter {
@@ -144,7 +144,7 @@ export class ReadLimiter {
 
   /** @throws QuorateError if too many wait, or half as many of the token `by`. */
   async run<T>(by: string | undefined, read: () => Promise<T>): Promise<T> {
-    if (this.#running < maxRunning) this.#running++;
+    if (this.#running < maxRunningReads) this.#running++;
     else await this.#wait(by);
     try {
       return await read();
@@ -157,9 +157,12 @@ export class ReadLimiter {
 
   #wait(by: string | undefined): Promise<void> {
     const own = by === undefined ? 0 : this.#waiting.filter((each) => each.by === by).length;
-    if (this.#waiting.length >= maxWaiting || own >= maxWaiting / 2)
+    if (this.#waiting.length >= maxWaitingReads || own >= maxWaitingReads / 2)
       throw new QuorateError(
-        failure('overloaded', `too many reads of the history wait at this node; the limit is ${maxWaiting}, and half for one token; retry`),
+        failure(
+          'overloaded',
+          `too many reads of the history wait at this node; the limit is ${maxWaitingReads}, and half for one token; retry`,
+        ),
       );
     return new Promise((begin) => void this.#waiting.push({ by, begin }));
   }

@@ -134,11 +134,11 @@ export class SilentAgents {
 }
 
 /** Limit of the reservations that are remembered. The one that was wanted longest ago is forgotten. */
-const maxWanted = 10_000;
+const maxWantedFiles = 10_000;
 
 /** The reservations that have kept another agent from its files. A refusal changes no state, so only a leader knows. */
 class WantedFiles {
-  readonly #fences = new BoundedMap<number, true>(maxWanted);
+  readonly #fences = new BoundedMap<number, true>(maxWantedFiles);
 
   onAsked({ agent, paths, isShared }: CommandOf<'ReservePaths'>, reservations: Pick<Reservations, 'conflictOf'>): void {
     for (const path of paths) {
