@@ -2,7 +2,7 @@ import type { Statement } from '../../src/byzantine/agreement/statement.ts';
 import type { SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
 import type { Outcome } from '../../src/byzantine/ballots/witness.ts';
 import { type Certificate, checkCertificate } from '../../src/byzantine/certificates/certificate.ts';
-import { isSuccession } from '../../src/byzantine/certificates/epoch-chain.ts';
+import { isMembershipKind } from '../../src/byzantine/certificates/epoch-chain.ts';
 import { approval } from '../../src/byzantine/certificates/guard.ts';
 import type { FrameRecord } from '../../src/byzantine/channel/records.ts';
 import { digestOf } from '../../src/byzantine/digest.ts';
@@ -116,7 +116,7 @@ export class VoteChecker implements Approvals {
       () => `vote ${id} has the outcome ${outcome.join()} at ${node}, and ${first.join()} elsewhere`,
     );
     const { proposal } = vote;
-    if (!isSuccession(proposal.kind)) return;
+    if (!isMembershipKind(proposal.kind)) return;
     this.#lastChange = vote;
     if (proposal.options[outcome[0] ?? -1] !== approval) return;
     // A person may void an approved addition by a renewal (docs/decisions/0023). No simulated client does.
@@ -141,7 +141,7 @@ export class VoteChecker implements Approvals {
     const members = `"members":${JSON.stringify(voters.toSorted())}`;
     return [...this.votes].some(
       ([id, { proposal }]) =>
-        isSuccession(proposal.kind) && proposal.epoch + 1 === epoch && this.get(id)?.payload.includes(members) === true,
+        isMembershipKind(proposal.kind) && proposal.epoch + 1 === epoch && this.get(id)?.payload.includes(members) === true,
     );
   }
 
@@ -171,7 +171,7 @@ export class VoteChecker implements Approvals {
 
   #checkSeats(id: string): void {
     const approved = this.get(id);
-    if (approved === undefined || !isSuccession(approved.kind)) return;
+    if (approved === undefined || !isMembershipKind(approved.kind)) return;
     const seats = /"members":\[(.*?)\]/.exec(approved.payload)?.[1]?.split(',') ?? [];
     const { size } = new Set(seats);
     hold(size === seats.length, 'one-seat-each', () => `vote ${id} approves ${seats.length} seats for ${size} members`);

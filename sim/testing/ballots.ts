@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { isSuccession } from '../../src/byzantine/certificates/epoch-chain.ts';
+import { isMembershipKind } from '../../src/byzantine/certificates/epoch-chain.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { LoggedVote } from '../../src/state/logged-votes.ts';
 import type { VoteView } from '../../src/voting/vote-views.ts';
@@ -80,7 +80,7 @@ export class Ballots {
     const rule = this.#rule;
     const { id, kind, subject, options, task, step } = view;
     const isDue = view.leftMs !== 0 && view.payload !== undefined && view.ballots.every(({ node }) => node !== nodeId);
-    if (rule === undefined || !isDue || isSuccession(kind)) return undefined;
+    if (rule === undefined || !isDue || isMembershipKind(kind)) return undefined;
     try {
       const vote = { id, kind, subject, payload: new TextDecoder().decode(view.payload), options, task, step };
       const choice = typeof rule === 'function' ? rule(vote, `n${index + 1}`) : typeof rule === 'string' ? rule : rule[index];

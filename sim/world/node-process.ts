@@ -210,7 +210,7 @@ export class NodeProcess {
     name: 'this node',
     snapshotBytes: () => 0,
     heap: () => ({ freeBytes: Infinity, neededBytes: 0 }),
-    clusterShortage: () => this.node.replica.room.ofCluster,
+    clusterShortage: () => this.node.replica.diskRoom.ofCluster,
     damage: () => undefined,
   });
   /** Set once the replica has stopped at a command of a later release. */

@@ -288,9 +288,9 @@ export class Assembly {
 
   /** The other members that this node hears. */
   readonly #heard = (): readonly NodeId[] => {
-    const { id, links } = this.replica;
+    const { id, heardPeers } = this.replica;
     const others = this.peers.members().flatMap(({ nodeId }) => (nodeId === id ? [] : nodeId));
-    return others.filter((node) => links.isReachable(node, this.#ports.clock.monotonicMs()));
+    return others.filter((node) => heardPeers.isReachable(node, this.#ports.clock.monotonicMs()));
   };
 
   #makeHistory(): TaskHistory {

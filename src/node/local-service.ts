@@ -295,9 +295,9 @@ export class LocalService implements NodeService {
 
   /** The other members that can be asked for output. */
   #heard(): readonly NodeId[] {
-    const { id, links } = this.#replica;
+    const { id, heardPeers } = this.#replica;
     const members = this.#parts.peers.members();
-    return members.map(({ nodeId }) => nodeId).filter((node) => node !== id && links.isReachable(node, this.now()));
+    return members.map(({ nodeId }) => nodeId).filter((node) => node !== id && heardPeers.isReachable(node, this.now()));
   }
 
   agents(query: AgentFilter, limit: number, cursor: string | undefined): Page<AgentView> {

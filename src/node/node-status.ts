@@ -28,7 +28,7 @@ export function statusOf(
   nowMs: number,
   cell?: Cell,
 ): NodeStatus {
-  const { raft, links, appliedIndex, divergence } = replica;
+  const { raft, heardPeers, appliedIndex, divergence } = replica;
   const leader = raft.leader === undefined ? undefined : peers.infoOf(raft.leader);
   // A voter's record says what it becomes when it is demoted.
   const members = peers.members().map(({ spare, ...member }) => (member.voter || spare === undefined ? member : { ...member, spare }));
@@ -54,7 +54,7 @@ export function statusOf(
     ...(replica.requests.logTimeLagMs > 0 && { logTimeLagMs: replica.requests.logTimeLagMs }),
     partition: {
       state: partition.state,
-      reachable: members.filter(({ nodeId }) => links.isReachable(nodeId, nowMs)).map((member) => member.name),
+      reachable: members.filter(({ nodeId }) => heardPeers.isReachable(nodeId, nowMs)).map((member) => member.name),
     },
     durability: 'sync',
     lost: foundingObjection() === undefined ? lostOf(raft.status()) : 'store',

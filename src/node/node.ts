@@ -157,7 +157,7 @@ export class Node {
       name,
       snapshotBytes: () => this.#assembly.replica.snapshots.stateBytes + store.logBytes,
       heap: heapWatch(() => this.#assembly.replica.state),
-      clusterShortage: () => this.#assembly.replica.room.ofCluster,
+      clusterShortage: () => this.#assembly.replica.diskRoom.ofCluster,
       damage: () => this.#assembly.storeCheck.damage,
       logger,
     });

@@ -228,7 +228,7 @@ export class Applier {
         this.#isDeferred = false;
         this.#applySome();
         // These entries may have produced work for the leader, or made a snapshot due.
-        turns.ask();
+        turns.request();
       });
     }
     this.#listener.onApplied(events, membersChanged || members.version !== version, kept);

@@ -58,8 +58,8 @@ import { TaskProgress } from './work/task-progress.ts';
 export class Replica {
   readonly id: NodeId;
   readonly liveness: Liveness;
-  readonly links: HeardPeers;
-  readonly room: DiskRoom;
+  readonly heardPeers: HeardPeers;
+  readonly diskRoom: DiskRoom;
   readonly events: EventLog;
   readonly counters: ReplicaCounters;
   readonly progress: TaskProgress;
@@ -98,15 +98,15 @@ export class Replica {
     const start = { index: snapshot?.index ?? 0, term: snapshot?.term ?? 0 };
     this.id = id;
     this.guard = guard;
-    this.links = new HeardPeers(id, electionTimeoutMs, nowMs);
-    this.liveness = new Liveness(id, nowMs, this.links.wasWaking);
+    this.heardPeers = new HeardPeers(id, electionTimeoutMs, nowMs);
+    this.liveness = new Liveness(id, nowMs, this.heardPeers.wasWaking);
     this.events = new EventLog(start.index, options.maxEvents);
     const counters = (this.counters = newCounters());
     this.#inbox = new Inbox(budgets, this.counters);
     this.#leader = { id: undefined, term: 0, heardMs: nowMs, isServing: false };
     const campaignDelay = (): number => (this.isInstalling ? 1 : (ports.campaignDelay?.() ?? 0));
-    const raft = makeRaft(options, { ...ports, random, campaignDelay, hasClients: this.links.hasClients }, stored);
-    this.room = new DiskRoom({ ...ports, raft, links: this.links });
+    const raft = makeRaft(options, { ...ports, random, campaignDelay, hasClients: this.heardPeers.hasClients }, stored);
+    this.diskRoom = new DiskRoom({ ...ports, raft, links: this.heardPeers });
     const turns = new TurnScheduler(ports, () => this.#turn());
     this.#guarded = new GuardedLog({ ...ports, guard, raft });
     this.#applier = new Applier({ ...options, guarded: this.#guarded, turns, clock, counters, logger }, this.#listener(), state, start);
@@ -116,9 +116,9 @@ export class Replica {
       raft,
       budgets,
       turns,
-      ...sendingParts(options, ports, raft, this.room),
-      room: this.room,
-      links: this.links,
+      ...sendingParts(options, ports, raft, this.diskRoom),
+      room: this.diskRoom,
+      links: this.heardPeers,
       liveness: this.liveness,
       events: this.events,
       counters: this.counters,
@@ -157,7 +157,7 @@ export class Replica {
     this.leadership = new Leader(context, parts);
     this.repair = new StateRepair(context, { ...parts, requests: this.requests, leader: this.leadership }, () => this.#onOtherState());
     this.#claims.onInstalled();
-    turns.ask();
+    turns.request();
   }
 
   // Inputs.
@@ -166,18 +166,18 @@ export class Replica {
   tick(isBeat = false): void {
     this.#pending = isBeat ? 'beat' : 'tick';
     this.#context.turns.run(() => this.requests.maintainDuringWrite());
-    this.#context.turns.take();
+    this.#context.turns.runNow();
   }
 
   /** Handles a frame of a member. The caller may reuse the bytes afterwards. */
   onFrame(from: NodeId, frame: Uint8Array): void {
     this.#inbox.put(from, frame);
-    this.#context.turns.askForFrames();
+    this.#context.turns.requestForFrames();
   }
 
   /** Something of the peer arrived: it is alive. `isRest`: it continues a frame that began before. */
   heard(peer: NodeId, isRest = false): void {
-    this.links.heard(peer, this.#context.clock.monotonicMs());
+    this.heardPeers.heard(peer, this.#context.clock.monotonicMs());
     this.#context.raft.heard(peer, isRest);
   }
 
@@ -187,13 +187,13 @@ export class Replica {
       // The link has lost what was on its way.
       if (peer === this.#leader.id) this.requests.resend();
     } else {
-      this.links.lost(peer);
+      this.heardPeers.lost(peer);
       this.divergence.onLinkLost(peer);
       this.leadership.onLinkLost(peer);
       this.#context.elections.onLinkLost(peer);
       this.#lostLinks.push(peer);
     }
-    this.#context.turns.ask();
+    this.#context.turns.request();
   }
 
   stop(): void {
@@ -212,7 +212,7 @@ export class Replica {
   /** Steps down: this leader has found out that it can't lead. */
   resign(): void {
     this.#context.raft.resign();
-    this.#context.turns.ask();
+    this.#context.turns.request();
   }
 
   /** Notes that another part of this node has sent the peer a frame. */
@@ -275,7 +275,7 @@ export class Replica {
     this.liveness.listen(nowMs);
     // Before the frames: a tick from before a heartbeat must not count against the promise for that heartbeat.
     this.#countOwedTicks();
-    if (!this.#inbox.isEmpty) this.#inbox.read(clock, (from, frame) => this.#take(from, frame, nowMs));
+    if (!this.#inbox.isEmpty) this.#inbox.read(clock, (from, frame) => this.#handleFrame(from, frame, nowMs));
     if (this.#lostLinks.length > 0) for (const peer of this.#lostLinks.splice(0)) raft.reportUnreachable(peer);
     const pending = this.#pending;
     this.#pending = undefined;
@@ -292,7 +292,7 @@ export class Replica {
       ticker?.onTicked(this.#hasSentHeartbeat);
     }
     this.counters.turnMs += clock.monotonicMs() - nowMs;
-    if (!this.#inbox.isEmpty) turns.ask();
+    if (!this.#inbox.isEmpty) turns.request();
   }
 
   #countOwedTicks(): void {
@@ -316,15 +316,15 @@ export class Replica {
       // Reads the clock again: the process may have been paused since the turn began.
       const ready = raft.takeReady(clock.monotonicMs());
       if (ready === undefined) break;
-      this.#begin(ready);
+      this.#handleReady(ready);
       if (turns.isSaving) break;
-      this.#finish(ready);
+      this.#sendAfterSave(ready);
     }
     outbox.flush();
   }
 
   /** Does everything in a Ready that doesn't wait for the disk, and starts the write. */
-  #begin(ready: Ready): void {
+  #handleReady(ready: Ready): void {
     const { turns, outbox, store, ticker } = this.#context;
     const { hardState, entries, snapshotChunk } = ready;
     if (hardState !== undefined || entries.length + ready.committedEntries.length > 0 || !ready.messages.every(isSentBeat)) ticker?.wake();
@@ -358,14 +358,14 @@ export class Replica {
     if (chunk !== undefined && isLastChunk(ready))
       this.snapshots.install(chunk.snapshot, chunk.chunks, (state) => this.#onInstalled(state, chunk.snapshot));
     this.#context.turns.endSave();
-    this.#finish(ready);
+    this.#sendAfterSave(ready);
     this.#context.outbox.flush();
     // Handles the frames that arrived during the write, and whatever the write has made possible.
     this.#turn();
   }
 
   /** Sends the rest of a Ready, once it is durable. */
-  #finish(ready: Ready): void {
+  #sendAfterSave(ready: Ready): void {
     for (const { to, message } of ready.messagesAfterSave) {
       if (to === this.id) this.#validator.step(to, message);
       else this.#context.outbox.raft(to, message);
@@ -374,16 +374,16 @@ export class Replica {
 
   // Frames.
 
-  #take(from: NodeId, bytes: Uint8Array, nowMs: number): void {
+  #handleFrame(from: NodeId, bytes: Uint8Array, nowMs: number): void {
     const frame = readFrame(this.#context, from, bytes);
     if (frame === undefined) return;
-    this.links.heard(from, nowMs);
+    this.heardPeers.heard(from, nowMs);
     if (from === this.#leader.id) this.#leader.heardMs = nowMs;
     if (!isRoutine(frame)) this.#context.ticker?.wake();
     switch (frame.kind) {
       case 'raft':
         this.#context.time.hear(from, frame.unixMs, nowMs);
-        this.room.hear(from, frame.shortage);
+        this.diskRoom.hear(from, frame.shortage);
         if (frame.election !== undefined) this.#context.elections.hear(from, frame.election);
         for (const message of frame.messages) this.#validator.step(from, message);
         // If they have deposed this node, it must not answer the next frames as the leader.
@@ -421,7 +421,7 @@ export class Replica {
     const { raft, outbox, electionTimeoutMs } = this.#context;
     outbox.tick();
     this.#pipeline.onTick();
-    this.links.onTick(nowMs);
+    this.heardPeers.onTick(nowMs);
     this.divergence.onTick(nowMs);
     this.#claims.onTick();
     this.progress.flush();
@@ -538,7 +538,7 @@ export class Replica {
       this.#onOtherState();
     });
     logger.info({ index: meta.index }, 'snapshot installed');
-    turns.ask();
+    turns.request();
   }
 
   #onOtherState(): void {

@@ -32,13 +32,13 @@ export class TurnScheduler {
   }
 
   /** Requests a turn, and ends a doze. One follows each write anyway. */
-  ask(): void {
+  request(): void {
     this.#ports.ticker?.wake();
-    this.askForFrames();
+    this.requestForFrames();
   }
 
   /** Requests a turn for frames. If they are only heartbeats, a doze goes on. */
-  askForFrames(): void {
+  requestForFrames(): void {
     if (this.#isDue || this.#isSaving || this.#isStopped) return;
     this.#isDue = true;
     this.defer(() => {
@@ -48,7 +48,7 @@ export class TurnScheduler {
   }
 
   /** Runs a turn at once, unless one follows anyway. Only for callers that no turn has called. */
-  take(): void {
+  runNow(): void {
     if (!this.#isDue && !this.#isSaving) this.run(this.#turn);
   }
 

@@ -301,11 +301,11 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
       this.#clean(draft);
       return this.#engine.defer(() => ended(undefined));
     }
-    return this.#commit(draft, ended);
+    return this.#writeAndSync(draft, ended);
   }
 
   /** The only way to change the stored state. */
-  #commit(draft: Draft, ended: Done): void {
+  #writeAndSync(draft: Draft, ended: Done): void {
     const { operations } = draft;
     const previous = this.#headChecksum;
     const last = this.#log.last ?? draft.head.base;

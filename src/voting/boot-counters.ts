@@ -1,7 +1,7 @@
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
 import type { Proposal } from '../byzantine/proposal.ts';
 import type { LogIndex } from '../core/ids.ts';
-import { mayBind } from './membership-decisions.ts';
+import { mayChangeMembers } from './membership-decisions.ts';
 import type { TurnChanges } from './turn.ts';
 import { bootChange, type BootRecord } from './vote-records.ts';
 
@@ -100,7 +100,7 @@ export class BootCounters {
   /** True if this node may have voted on the proposal, although it has no record of it. */
   mayHaveForgotten(proposal: Proposal): boolean {
     const { forgotten, forgottenChanges = forgotten } = this.#record;
-    return proposal.proposerSeq <= ((mayBind(proposal) ? forgottenChanges : forgotten)[proposal.proposer] ?? 0);
+    return proposal.proposerSeq <= ((mayChangeMembers(proposal) ? forgottenChanges : forgotten)[proposal.proposer] ?? 0);
   }
 
   /** Records that this proposal was forgotten, so that it is not voted on again if a member resends it. */

@@ -44,7 +44,7 @@ export class Bundler {
   /** Answers once the proposal is durable here, or at once if the request is rejected. */
   add(request: VoteRequest, done: Done): void {
     const { ownBallots, voteProposer, defer } = this.#parts;
-    if (!ownBallots.isLeftToMachines(request)) return voteProposer.open(request, undefined, done);
+    if (!ownBallots.isAutoApprovedByAll(request)) return voteProposer.open(request, undefined, done);
     const refused = voteProposer.refusal([request]);
     if (refused !== undefined) return done({ ok: false, failure: refused });
     const { kind, options, minSupport, timeoutMs, validMs, by } = request;

@@ -6,7 +6,7 @@ import { BoundedMap } from '../core/bounded-map.ts';
 import { copyBytes } from '../core/bytes.ts';
 import type { BootCounters } from './boot-counters.ts';
 import { CertificateQuota } from './certificate-quota.ts';
-import { mayBind, MembershipDecisions } from './membership-decisions.ts';
+import { mayChangeMembers, MembershipDecisions } from './membership-decisions.ts';
 import type { TurnChanges } from './turn.ts';
 import { byPolicyChange, certificateChange, forgetByPolicy, forgetCertificate, type StoredVotes } from './vote-records.ts';
 
@@ -174,7 +174,7 @@ export class Certificates {
    * never deleted: a member may still be bound by one. `MembershipVoteAdmission` limits how many there are.
    */
   #payerOf({ proposal: { proposal } }: Certificate): MemberIndex | undefined {
-    return mayBind(proposal) && proposal.epoch >= this.#boot.record.epoch ? undefined : proposal.proposer;
+    return mayChangeMembers(proposal) && proposal.epoch >= this.#boot.record.epoch ? undefined : proposal.proposer;
   }
 
   #keep(id: ProposalId, proposer: MemberIndex | undefined, bytes: Uint8Array): void {

@@ -63,6 +63,6 @@ export interface VoteContext extends Omit<VotesOptions, 'self'>, Omit<VotePorts,
   readonly trust: Trust;
   readonly voteCrypto: VoteCrypto;
   readonly boot: BootCounters;
-  readonly flush: TurnChanges;
-  readonly pace: AdaptiveTimeouts;
+  readonly turnChanges: TurnChanges;
+  readonly timeouts: AdaptiveTimeouts;
 }

@@ -30,7 +30,7 @@ export class EvidenceStore {
   }
 
   add(evidence: Evidence): void {
-    const { configuration, logger, flush } = this.#context;
+    const { configuration, logger, turnChanges } = this.#context;
     const { kind, proposal } = evidence;
     this.noticed++;
     const accusation = { epoch: configuration.epoch, evidence, number: (this.#kept.at(-1)?.number ?? -1) + 1 };
@@ -40,8 +40,8 @@ export class EvidenceStore {
     if (alike.length >= maxPerNode || alike.some((one) => one.evidence.kind === kind && one.evidence.proposal === proposal)) return;
     logger.warn({ kind, member: node, proposal }, 'a member sent contradicting messages');
     const [oldest] = this.#kept;
-    if (this.#kept.length >= maxKept && oldest !== undefined) flush.save(forgetEvidence(oldest));
-    flush.save(evidenceChange(accusation));
+    if (this.#kept.length >= maxKept && oldest !== undefined) turnChanges.save(forgetEvidence(oldest));
+    turnChanges.save(evidenceChange(accusation));
     this.#kept = [...this.#kept, accusation].slice(-maxKept);
   }
 

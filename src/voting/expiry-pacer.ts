@@ -2,7 +2,7 @@ import type { MemberIndex } from '../byzantine/epoch.ts';
 import { byText } from '../core/text.ts';
 import type { Clock } from '../core/time.ts';
 import { type BucketLimits, TokenBucket } from '../core/token-bucket.ts';
-import { mayBind } from './membership-decisions.ts';
+import { mayChangeMembers } from './membership-decisions.ts';
 import type { VoteInstance } from './vote-instance.ts';
 import { placesTakenBy } from './waiting-proposals.ts';
 
@@ -56,7 +56,7 @@ export class ExpiryPacer {
 
 /** True for a vote outside the log that goes on only while `isEnding` is set. */
 export const isPaced = ({ engine, choice, proposal }: VoteInstance, nowMs: number): boolean =>
-  engine !== undefined && nowMs >= engine.deadlineMs && choice === undefined && !mayBind(proposal.proposal);
+  engine !== undefined && nowMs >= engine.deadlineMs && choice === undefined && !mayChangeMembers(proposal.proposal);
 
 const byNumber = ({ proposal: a }: VoteInstance, { proposal: b }: VoteInstance): number =>
   a.proposal.proposerSeq - b.proposal.proposerSeq || byText(a.id, b.id);

@@ -2,8 +2,8 @@ import { invalidField } from '../byzantine/certificates/proposal-validity.ts';
 import { decodeSignedProposal } from '../byzantine/encoding/encoding.ts';
 import type { ProposalId } from '../byzantine/proposal.ts';
 import { emptyBytes } from '../core/bytes.ts';
-import type { EnginesParts } from './engines.ts';
-import { mayBind } from './membership-decisions.ts';
+import type { EngineDriverParts } from './engine-driver.ts';
+import { mayChangeMembers } from './membership-decisions.ts';
 import type { RecordRouter } from './record-router.ts';
 import type { AskingStep, VoteInstance } from './vote-instance.ts';
 import { forgetRenewal, renewalChange, type Renewals } from './vote-records.ts';
@@ -36,7 +36,7 @@ export function loggedBytes(base64: string): Uint8Array {
   }
 }
 
-interface LoggedProposalsParts extends EnginesParts {
+interface LoggedProposalsParts extends EngineDriverParts {
   readonly recordRouter: RecordRouter;
   readonly renewals: Renewals;
 }
@@ -63,7 +63,7 @@ export class LoggedProposals {
       if (instance === undefined || !open.logged.has(instance)) continue;
       instance.asker = vote.asker;
       // The payload is not stored with the vote, so it is also missing after a restart.
-      if (!instance.isComplete) recordRouter.onPayload(new TextEncoder().encode(vote.payload));
+      if (!instance.hasAllPayloads) recordRouter.onPayload(new TextEncoder().encode(vote.payload));
       // The other members can't have decided and forgotten a vote that is open in the log.
       instance.ignoredSinceMs = undefined;
       if (vote.leftMs <= 0) instance.engine?.endBallots(nowMs);
@@ -94,7 +94,7 @@ export class LoggedProposals {
     if (certificates.has(vote.id)) return undefined;
     const signed = decodeSignedProposal(trust.hashes, loggedBytes(vote.signed));
     // Votes on the members have limits of their own, which the log must not get around.
-    if (signed?.id !== vote.id || mayBind(signed.proposal) || boot.mayHaveForgotten(signed.proposal)) return undefined;
+    if (signed?.id !== vote.id || mayChangeMembers(signed.proposal) || boot.mayHaveForgotten(signed.proposal)) return undefined;
     if (invalidField(signed, trust.configuration, trust.verify) !== undefined) return undefined;
     const instance = open.beginLogged(signed, Math.max(0, Math.min(signed.proposal.timeoutMs, vote.leftMs)));
     for (const former of vote.formerIds) this.#noteRenewal(former, signed.id);
@@ -103,11 +103,11 @@ export class LoggedProposals {
   }
 
   #noteRenewal(id: ProposalId, next: ProposalId): void {
-    const { renewals, configuration, flush } = this.#parts;
+    const { renewals, configuration, turnChanges } = this.#parts;
     // No chain of renewals may become a circle, even if the leader lies.
     if (id === next || renewals.has(id) || renewals.has(next)) return;
     const renewal = { id, epoch: configuration.epoch, next };
     const forgotten = renewals.add(renewal);
-    flush.save(renewalChange(renewal), ...(forgotten === undefined ? [] : [forgetRenewal(forgotten)]));
+    turnChanges.save(renewalChange(renewal), ...(forgotten === undefined ? [] : [forgetRenewal(forgotten)]));
   }
 }

@@ -1,5 +1,5 @@
 import type { Certificate, Trust } from '../byzantine/certificates/certificate.ts';
-import { isSuccession, successorBy, without } from '../byzantine/certificates/epoch-chain.ts';
+import { isMembershipKind, successorBy, without } from '../byzantine/certificates/epoch-chain.ts';
 import { approval, type GuardedAction } from '../byzantine/certificates/guard.ts';
 import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
@@ -24,7 +24,7 @@ export const endsSoon = (
 ): boolean => timeoutMs <= maxTimeoutMs && (minSupport ?? 0) <= byzantineQuorum(members.length);
 
 /** True for a vote on the members that an honest member might approve. None approves a bundle. */
-export const mayBind = ({ kind, items }: Proposal): boolean => isSuccession(kind) && items.length === 1;
+export const mayChangeMembers = ({ kind, items }: Proposal): boolean => isMembershipKind(kind) && items.length === 1;
 
 /** The most open votes on the members that a member approves. The others keep room for as many. */
 export const maxOpenApprovals = 16;
@@ -75,7 +75,7 @@ export class MembershipDecisions {
   readonly #ended = new Map<string, { readonly rejected: boolean; readonly failed: number }>();
 
   note({ attestation: { epoch, outcome }, proposal: { id, proposal } }: Certificate): void {
-    if (!isSuccession(proposal.kind)) return;
+    if (!isMembershipKind(proposal.kind)) return;
     const options = [...outcome].map((choice) => proposal.options[choice]);
     if (options.includes(approval)) this.#approved.set(epoch, new Map(this.approvedIn(epoch)).set(changeKey(proposal), id));
     else this.#noteFailure(epoch, proposal, options[0] !== undefined);

@@ -102,21 +102,21 @@ export class OpenVotes {
 
   /** Starts a new vote. */
   begin(signed: SignedProposal, timeoutMs = signed.proposal.timeoutMs): VoteInstance {
-    const { flush, onNews, clock } = this.#context;
+    const { turnChanges, onNews, clock } = this.#context;
     const instance = this.#add(signed, new Map(), undefined, timeoutMs);
-    flush.save(proposalChange(signed), deadlineChange(signed.id, clock.unixMs() + timeoutMs));
-    flush.afterSave(() => onNews(newsOf(signed)));
+    turnChanges.save(proposalChange(signed), deadlineChange(signed.id, clock.unixMs() + timeoutMs));
+    turnChanges.afterSave(() => onNews(newsOf(signed)));
     return instance;
   }
 
   /** Resumes a vote after a restart. The time in which the node was down counts, and only the wall clock knows it. */
   resume({ proposal, deadlineUnixMs, isLogged, memory, payloads }: StoredInstance): VoteInstance {
-    const { boot, clock, flush } = this.#context;
+    const { boot, clock, turnChanges } = this.#context;
     const remembered = memory ?? emptyVoteState(boot.number);
     const unixMs = clock.unixMs();
     // The wall clock may have been set back.
     const endMs = Math.min(deadlineUnixMs ?? Infinity, unixMs + proposal.proposal.timeoutMs);
-    if (endMs !== deadlineUnixMs) flush.save(deadlineChange(proposal.id, endMs));
+    if (endMs !== deadlineUnixMs) turnChanges.save(deadlineChange(proposal.id, endMs));
     const instance = this.#add(proposal, payloads, remembered, endMs - unixMs);
     if (isLogged === true) this.#addLogged(instance);
     return instance;
@@ -126,7 +126,7 @@ export class OpenVotes {
   beginLogged(signed: SignedProposal, leftMs: number): VoteInstance {
     const instance = this.begin(signed, leftMs);
     this.#addLogged(instance);
-    this.#context.flush.save(loggedChange(signed.id));
+    this.#context.turnChanges.save(loggedChange(signed.id));
     return instance;
   }
 
@@ -154,7 +154,7 @@ export class OpenVotes {
       this.waiting.chargeBytes(proposer, bytes, this.#context.clock.monotonicMs());
       instance.payloads.set(name, payload);
       // The log has it. A copy here would stay in the database's files after its task was erased.
-      if (!isLogged) this.#context.flush.save(payloadChange(instance.proposal.id, name, payload));
+      if (!isLogged) this.#context.turnChanges.save(payloadChange(instance.proposal.id, name, payload));
       return true;
     });
   }
@@ -169,7 +169,7 @@ export class OpenVotes {
     const { id, proposal } = instance.proposal;
     if (!this.#instances.delete(id)) return;
     this.#dirty.delete(instance);
-    if (this.#logged.delete(instance)) this.#context.flush.save(forgetLogged(id));
+    if (this.#logged.delete(instance)) this.#context.turnChanges.save(forgetLogged(id));
     else this.#freeRoom(instance);
     for (const { payloadDigest } of proposal.items) {
       const votes = this.#byPayload.get(payloadDigest);
@@ -177,7 +177,7 @@ export class OpenVotes {
       if (votes?.size === 0) this.#byPayload.delete(payloadDigest);
     }
     const payloads = [...instance.payloads.keys()].filter((name) => name !== this.#emptyPayload);
-    this.#context.flush.save(...forgetInstance(id, instance.saved, payloads));
+    this.#context.turnChanges.save(...forgetInstance(id, instance.saved, payloads));
   }
 
   /** Marks the vote's engine as having work this turn. */
@@ -215,7 +215,7 @@ export class OpenVotes {
       this.#context.trust,
       payloads,
       memory,
-      this.#context.pace.viewMs,
+      this.#context.timeouts.viewMs,
       this.#engineFor(memory, leftMs),
     );
     this.#instances.set(signed.id, instance);
@@ -230,12 +230,12 @@ export class OpenVotes {
   }
 
   #engineFor(memory: DurableVoteState | undefined, leftMs: number): ((proposalFacts: ProposalFacts) => Engine) | undefined {
-    const { self, boot, voteCrypto, pace, clock } = this.#context;
+    const { self, boot, voteCrypto, timeouts, clock } = this.#context;
     if (!boot.mayVote) return undefined;
     const remembered = memory === undefined ? {} : { memory };
     return (proposalFacts) =>
       new Engine(
-        { proposalFacts, self, boot: boot.number, voteCrypto, timeoutMs: leftMs, viewMs: pace.viewMs, ...remembered },
+        { proposalFacts, self, boot: boot.number, voteCrypto, timeoutMs: leftMs, viewMs: timeouts.viewMs, ...remembered },
         clock.monotonicMs(),
       );
   }

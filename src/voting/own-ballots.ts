@@ -1,4 +1,4 @@
-import { isSuccession, nextConfiguration, sameMembersAfter, successionAction } from '../byzantine/certificates/epoch-chain.ts';
+import { isMembershipKind, nextConfiguration, sameMembersAfter, successionAction } from '../byzantine/certificates/epoch-chain.ts';
 import { approval, type GuardedAction, guardedKinds, payloadDigest } from '../byzantine/certificates/guard.ts';
 import { maxPolicyKinds } from '../byzantine/channel/records.ts';
 import { publicKeyOf } from '../byzantine/encoding/peer-id.ts';
@@ -39,15 +39,15 @@ export class OwnBallots {
   consider(instance: VoteInstance): void {
     const { proposal } = instance.proposal;
     const approve = proposal.options.indexOf(approval);
-    if (!this.#isIntroduced || !this.#awaitsBallot(instance) || approve < 0) return;
-    const isWanted = isSuccession(proposal.kind) && changeKey(proposal) === this.#renewal ? this.#wantsRenewal() : this.approves(proposal);
+    if (!this.#hasHeardQuorum || !this.#awaitsBallot(instance) || approve < 0) return;
+    const isWanted = isMembershipKind(proposal.kind) && changeKey(proposal) === this.#renewal ? this.#wantsRenewal() : this.approves(proposal);
     if (!isWanted && !this.#wantsNewcomers(instance)) return;
     if (!this.#isBarred(instance, approve) && this.#obstacleTo(instance, approve) === undefined) this.#cast(instance, approve);
   }
 
   /** True if this node has all payloads, and may still cast its ballot. */
   #awaitsBallot(instance: VoteInstance): boolean {
-    return instance.isComplete && instance.choice === undefined && this.#hasTime(instance);
+    return instance.hasAllPayloads && instance.choice === undefined && this.#hasTime(instance);
   }
 
   #hasTime({ engine }: VoteInstance): boolean {
@@ -56,7 +56,7 @@ export class OwnBallots {
 
   /** Called when a vote has ended. After a vote on a change of the members, this node may approve another one. */
   reconsider(ended: string): void {
-    if (isSuccession(ended)) this.#lookAgain();
+    if (isMembershipKind(ended)) this.#lookAgain();
   }
 
   /** Checks again, because a new node may have caught up. */
@@ -67,7 +67,7 @@ export class OwnBallots {
   }
 
   #lookAgain(): void {
-    for (const instance of this.#parts.open) if (isSuccession(instance.proposal.proposal.kind)) this.consider(instance);
+    for (const instance of this.#parts.open) if (isMembershipKind(instance.proposal.proposal.kind)) this.consider(instance);
   }
 
   /** The state of the votes on a change of the members. */
@@ -108,16 +108,16 @@ export class OwnBallots {
 
   /** Stores a member's policy. */
   onPolicy(member: MemberIndex, kinds: readonly string[]): void {
-    const wasIntroduced = this.#isIntroduced;
+    const wasIntroduced = this.#hasHeardQuorum;
     this.#policies.set(member, kinds);
-    if (!wasIntroduced && this.#isIntroduced) for (const instance of this.#parts.open) this.consider(instance);
+    if (!wasIntroduced && this.#hasHeardQuorum) for (const instance of this.#parts.open) this.consider(instance);
   }
 
   /**
    * True once a quorum has been heard since this start. If this node's files are an older copy, the others have shown
    * it by then. A ballot cast before could be its second one in the same vote.
    */
-  get #isIntroduced(): boolean {
+  get #hasHeardQuorum(): boolean {
     return this.#policies.size + 1 >= byzantineQuorum(this.#parts.trust.configuration.members.length);
   }
 
@@ -128,9 +128,9 @@ export class OwnBallots {
   /**
    * True if all members approve the vote automatically, as far as this node knows. Then requests may share a ballot.
    */
-  isLeftToMachines(about: Pick<Proposal, 'kind' | 'options'>): boolean {
+  isAutoApprovedByAll(about: Pick<Proposal, 'kind' | 'options'>): boolean {
     const { members } = this.#parts.trust.configuration;
-    if (!this.approves(about) || isSuccession(about.kind) || this.#policies.size < members.length - 1) return false;
+    if (!this.approves(about) || isMembershipKind(about.kind) || this.#policies.size < members.length - 1) return false;
     return this.#policies.values().every((kinds) => isApprovedBy(kinds, about.kind));
   }
 
@@ -167,7 +167,7 @@ export class OwnBallots {
 
   /** Casts this node's ballot. Answers once it is durable; repeating the same choice succeeds. */
   cast(id: ProposalId, option: string, done: (answer: Answer<undefined>) => void): void {
-    const { open, certificates, flush } = this.#parts;
+    const { open, certificates, turnChanges } = this.#parts;
     const instance = open.get(id);
     const refuse = (...why: Parameters<typeof failure>): void => done({ ok: false, failure: failure(...why) });
     if (instance === undefined) {
@@ -185,9 +185,9 @@ export class OwnBallots {
     }
     if (instance.engine === undefined) return refuse('unavailable', 'this node lost its vote records; it can vote again in the next epoch');
     if (instance.choice === undefined && !this.#hasTime(instance)) return refuse('wrong_state', timeIsUp);
-    if (instance.choice === undefined && !this.#isIntroduced)
+    if (instance.choice === undefined && !this.#hasHeardQuorum)
       return refuse('unavailable', 'this node has just started and has heard from too few members to vote; try again');
-    if (!instance.isComplete) return refuse('unavailable', 'the payload of the vote has not arrived at this node yet; try again');
+    if (!instance.hasAllPayloads) return refuse('unavailable', 'the payload of the vote has not arrived at this node yet; try again');
     if (instance.choice === undefined && this.#isBarred(instance, choice, this.#voidedBy(instance)))
       return refuse(
         'wrong_state',
@@ -199,7 +199,7 @@ export class OwnBallots {
     if (obstacle !== undefined) return done({ ok: false, failure: obstacle });
     if (instance.choice === undefined && !this.#cast(instance, choice)) return refuse('wrong_state', timeIsUp);
     if (!instance.hasChosen(choice)) return refuse('already_voted', `this node has voted ${options[instance.choice ?? 0] ?? 'otherwise'}`);
-    return flush.afterSave(() => done({ ok: true, value: undefined }));
+    return turnChanges.afterSave(() => done({ ok: true, value: undefined }));
   }
 
   /**
@@ -208,7 +208,7 @@ export class OwnBallots {
    * approved both (docs/decisions/0012). Several votes on the same change are harmless. `voided` doesn't count.
    */
   #isBarred({ proposal: { proposal } }: VoteInstance, choice: number, voided?: string): boolean {
-    if (!isSuccession(proposal.kind) || proposal.options[choice] !== approval) return false;
+    if (!isMembershipKind(proposal.kind) || proposal.options[choice] !== approval) return false;
     const approved = [
       ...this.#parts.certificates.membershipDecisions.approvedIn(proposal.epoch).keys(),
       ...this.#openApprovals().map(changeKey),
@@ -219,7 +219,7 @@ export class OwnBallots {
   /** The open votes on the members that this node has approved. */
   #openApprovals(): readonly Proposal[] {
     return [...this.#parts.open].flatMap(({ proposal: { proposal }, choice }) =>
-      isSuccession(proposal.kind) && choice !== undefined && proposal.options[choice] === approval ? [proposal] : [],
+      isMembershipKind(proposal.kind) && choice !== undefined && proposal.options[choice] === approval ? [proposal] : [],
     );
   }
 
@@ -259,7 +259,7 @@ export class OwnBallots {
    * from approving that change, which begins an epoch too. Liars gain nothing by this: they could as well be silent.
    */
   #bindsTooMany({ proposal: { proposal }, ballots }: VoteInstance, lost: readonly NodeId[]): boolean {
-    if (!isSuccession(proposal.kind) || changeKey(proposal) === this.#renewal) return false;
+    if (!isMembershipKind(proposal.kind) || changeKey(proposal) === this.#renewal) return false;
     const { members } = this.#parts.trust.configuration;
     const approve = proposal.options.indexOf(approval);
     const free = members.filter(({ nodeId }, member) => !lost.includes(nodeId) && ballots[member]?.choices[0] !== approve);
@@ -279,12 +279,12 @@ export class OwnBallots {
    */
   #obstacleTo(instance: VoteInstance, choice: number): Failure | undefined {
     const { kind, options } = instance.proposal.proposal;
-    if (!isSuccession(kind) || options[choice] !== approval) return undefined;
+    if (!isMembershipKind(kind) || options[choice] !== approval) return undefined;
     if (this.#openApprovals().length < maxOpenApprovals) return this.#flawOf(instance);
     return failure('overloaded', `this node has approved ${maxOpenApprovals} open votes on the members; wait until one has ended`);
   }
 
-  #turnoverOf({ proposal: { proposal }, payloads }: VoteInstance): MemberDiff | undefined {
+  #memberDiffOf({ proposal: { proposal }, payloads }: VoteInstance): MemberDiff | undefined {
     const { kind, items } = proposal;
     const [item, ...others] = items;
     const payload = item && payloads.get(item.payloadDigest);
@@ -298,7 +298,7 @@ export class OwnBallots {
   #wantsNewcomers(instance: VoteInstance): boolean {
     const { autoApprove, approvesExchange } = this.#parts;
     if (instance.proposal.proposal.kind !== 'membership') return false;
-    const { added: [newcomer, ...more] = [], removed: [old] = [] } = this.#turnoverOf(instance) ?? {};
+    const { added: [newcomer, ...more] = [], removed: [old] = [] } = this.#memberDiffOf(instance) ?? {};
     if (newcomer === undefined || more.length > 0) return false;
     if (old === undefined) return autoApprove.includes(`voter:${newcomer}`);
     return autoApprove.includes('autopilot') && approvesExchange?.({ old, new: newcomer }) === true;
@@ -309,7 +309,7 @@ export class OwnBallots {
     const { trust, mayBecomeVoter, isReachable } = this.#parts;
     if (!endsSoon(proposal, trust.configuration))
       return failure('wrong_state', 'a vote on the members may take a day at most, and need no more ballots than a quorum');
-    const newcomers = this.#turnoverOf(instance)?.added;
+    const newcomers = this.#memberDiffOf(instance)?.added;
     if (newcomers === undefined) return failure('wrong_state', 'the subject or payload does not describe a valid change of the members');
     const stranger = newcomers.find((node) => !mayBecomeVoter(node) || !isReachable(node));
     // Temporary: the node may still catch up or return, or this node may learn that it has.

@@ -7,8 +7,8 @@ import type { MemberIndex } from '../byzantine/epoch.ts';
 import type { ProposalId, SignedProposal } from '../byzantine/proposal.ts';
 import { priceOf, prices } from '../intake/budgets.ts';
 import type { RecordOfVote } from './early-records.ts';
-import type { Engines, EnginesParts } from './engines.ts';
-import { mayBind } from './membership-decisions.ts';
+import type { EngineDriver, EngineDriverParts } from './engine-driver.ts';
+import { mayChangeMembers } from './membership-decisions.ts';
 import { MembershipVoteAdmission } from './membership-vote-admission.ts';
 import type { OwnBallots } from './own-ballots.ts';
 import { RefusedProposals } from './refused-proposals.ts';
@@ -16,8 +16,8 @@ import type { VoteInstance } from './vote-instance.ts';
 
 const askForPolicyEveryMs = 500;
 
-interface RecordRouterParts extends EnginesParts {
-  readonly engines: Engines;
+interface RecordRouterParts extends EngineDriverParts {
+  readonly engineDriver: EngineDriver;
   readonly ownBallots: OwnBallots;
 }
 
@@ -80,7 +80,7 @@ export class RecordRouter {
       if (!open.logged.has(instance))
         hasRoom &&= links.answer(member, { type: 'proposal', bytes: encodeSignedProposal(instance.proposal) });
       instance.engine?.reconnected(member, clock.monotonicMs());
-      instance.arm(clock.monotonicMs());
+      instance.scheduleReminder(clock.monotonicMs());
       open.touch(instance);
     }
   }
@@ -118,13 +118,13 @@ export class RecordRouter {
     const signed = decodeSignedProposal(trust.hashes, bytes);
     if (signed === undefined) return this.#refuse();
     if (!this.#isNew(signed) || open.waiting.has(signed.id)) return undefined;
-    const mayBeTaken = mayBind(signed.proposal) || open.hasRoomFor(signed.proposal.proposer, 0);
+    const mayBeTaken = mayChangeMembers(signed.proposal) || open.hasRoomFor(signed.proposal.proposer, 0);
     // Without room it matters only if this node would ask for it, so a flood costs no checks of signatures.
     if (!mayBeTaken && !early.has(signed.id)) return undefined;
     if (invalidField(signed, trust.configuration, trust.verify) !== undefined) return this.#refuse();
     if (!mayBeTaken) return this.#withoutRoom.add(from, signed);
     const nowMs = clock.monotonicMs();
-    if (mayBind(signed.proposal))
+    if (mayChangeMembers(signed.proposal))
       return this.#admissions.admit(signed, nowMs) ? this.onBegun(open.begin(signed)) : early.postpone(signed.id, nowMs);
     open.waiting.add(signed);
     return this.#beginPaid(nowMs);
@@ -144,20 +144,20 @@ export class RecordRouter {
   /** Takes part in a vote that has just begun here, with the records that have arrived before it. */
   onBegun(instance: VoteInstance): void {
     const { ownBallots, early, clock } = this.#parts;
-    if (!instance.isComplete) instance.arm(clock.monotonicMs());
+    if (!instance.hasAllPayloads) instance.scheduleReminder(clock.monotonicMs());
     ownBallots.consider(instance);
     for (const each of early.take(instance.proposal.id)) this.take(each.from, each.record);
   }
 
   onCertificate(bytes: Uint8Array): void {
-    const { trust, certificates, engines } = this.#parts;
+    const { trust, certificates, engineDriver } = this.#parts;
     const certificate = decodeCertificate(trust.hashes, bytes);
     if (certificate === undefined) return this.#refuse();
     if (certificates.has(certificate.proposal.id) || !this.#needs(certificate.proposal)) return;
     // A node that was down may still ask for a vote of an earlier epoch.
     const configuration = this.#parts.configurationOf(certificate.attestation.epoch);
     if (configuration !== undefined && checkCertificate(certificate, { ...trust, configuration }).length === 0)
-      engines.end({ certificate, bytes });
+      engineDriver.end({ certificate, bytes });
     else this.#refuse();
   }
 
@@ -190,7 +190,7 @@ export class RecordRouter {
   onPayload(bytes: Uint8Array): void {
     const { open, ownBallots, clock } = this.#parts;
     for (const instance of open.hold(bytes)) {
-      if (!instance.isComplete) instance.hurry(clock.monotonicMs());
+      if (!instance.hasAllPayloads) instance.resetReminders(clock.monotonicMs());
       ownBallots.consider(instance);
     }
   }
@@ -198,13 +198,13 @@ export class RecordRouter {
   #onVote(from: MemberIndex, id: ProposalId, record: RecordOfVote): void {
     const { open, evidence, clock } = this.#parts;
     const instance = open.get(id);
-    if (instance === undefined) return this.#onStranger(from, id, record);
+    if (instance === undefined) return this.#onRecordWithoutInstance(from, id, record);
     instance.heard.add(from);
     if (record.type === 'attestation') {
       const verdict = instance.attest(record.attestation);
       if (typeof verdict === 'object') evidence.add(verdict);
       else if (verdict === 'refused') this.#refuse();
-      instance.arm(clock.monotonicMs());
+      instance.scheduleReminder(clock.monotonicMs());
     } else if (instance.engine?.step(from, record, clock.monotonicMs()).type === 'rejected') this.#refuse();
     open.touch(instance);
   }
@@ -215,7 +215,7 @@ export class RecordRouter {
   }
 
   /** Handles a record of a vote that is decided here or whose proposal hasn't arrived. */
-  #onStranger(from: MemberIndex, id: ProposalId, record: RecordOfVote): void {
+  #onRecordWithoutInstance(from: MemberIndex, id: ProposalId, record: RecordOfVote): void {
     const { certificates, early, links, budgets, clock } = this.#parts;
     const bytes = certificates.bytesOf(id);
     if (bytes === undefined) {

@@ -1,4 +1,4 @@
-import { isSuccession } from '../byzantine/certificates/epoch-chain.ts';
+import { isMembershipKind } from '../byzantine/certificates/epoch-chain.ts';
 import type { Hashes } from '../byzantine/crypto.ts';
 import { proposalId } from '../byzantine/encoding/encoding.ts';
 import type { EpochConfiguration } from '../byzantine/epoch.ts';
@@ -224,6 +224,6 @@ export function renewed(proposal: Proposal, before: EpochConfiguration, after: E
   const n = after.members.length;
   const nodeId = before.members[proposal.proposer]?.nodeId;
   const proposer = after.members.findIndex((member) => member.nodeId === nodeId);
-  if (isSuccession(proposal.kind) || proposer < 0 || faultTolerance(n) === 0) return undefined;
+  if (isMembershipKind(proposal.kind) || proposer < 0 || faultTolerance(n) === 0) return undefined;
   return { ...proposal, epoch: after.epoch, proposer, minSupport: supportAmong(n, was, proposal.minSupport) };
 }

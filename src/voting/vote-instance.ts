@@ -92,7 +92,7 @@ export class VoteInstance {
   }
 
   /** True if all payloads are here. */
-  get isComplete(): boolean {
+  get hasAllPayloads(): boolean {
     return this.payloads.size === this.#payloadCount;
   }
 
@@ -147,14 +147,14 @@ export class VoteInstance {
   }
 
   /** Schedules a reminder, because a message may have been lost. */
-  arm(nowMs: number): void {
+  scheduleReminder(nowMs: number): void {
     if (this.remindAtMs !== Number.POSITIVE_INFINITY) return;
     this.#reminderMs = Math.max(this.#reminderMs, Math.min(maxReminderMs, this.#viewMs()));
     this.remindAtMs = nowMs + this.#reminderMs;
   }
 
   /** A payload has arrived, so the pauses are short again: each reminder asks for only some of the missing ones. */
-  hurry(nowMs: number): void {
+  resetReminders(nowMs: number): void {
     this.#reminderMs = Math.min(this.#reminderMs, this.#viewMs() / 2);
     this.remindAtMs = Math.min(this.remindAtMs, nowMs + this.#viewMs());
   }

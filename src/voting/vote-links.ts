@@ -64,7 +64,7 @@ export class VoteLinks {
   }
 
   /** Queues an engine's message for a member. A broadcast passes the same object for every member. */
-  say(to: MemberIndex, proposal: ProposalId, message: ByzantineMessage): void {
+  pushMessage(to: MemberIndex, proposal: ProposalId, message: ByzantineMessage): void {
     if (this.#last?.message !== message) this.#last = { message, bytes: encodeMessage(proposal, message) };
     this.#outgoing[to]?.push(this.#last.bytes);
   }
@@ -124,7 +124,7 @@ export class VoteLinks {
   }
 
   /** Decodes a member's frame. Returns undefined if it has no records, is malformed, or fails authentication. */
-  open(
+  unseal(
     from: MemberIndex,
     bytes: Uint8Array,
     nowMs: number,

@@ -1,4 +1,4 @@
-import { isSuccession } from '../byzantine/certificates/epoch-chain.ts';
+import { isMembershipKind } from '../byzantine/certificates/epoch-chain.ts';
 import { invalidField } from '../byzantine/certificates/proposal-validity.ts';
 import type { Hashes } from '../byzantine/crypto.ts';
 import { type Digest, digestOf } from '../byzantine/digest.ts';
@@ -75,7 +75,7 @@ export class VoteProposer {
 
   #answer(opened: ProposalId | Failure, done: (answer: Answer<ProposalId>) => void): void {
     if (typeof opened !== 'string') return done({ ok: false, failure: opened });
-    return this.#parts.flush.afterSave(() => done({ ok: true, value: opened }));
+    return this.#parts.turnChanges.afterSave(() => done({ ok: true, value: opened }));
   }
 
   #propose(requests: readonly VoteRequest[]): ProposalId | Failure {
@@ -110,7 +110,7 @@ export class VoteProposer {
       open.hold(payload);
       if (payload.length > 0 && payload.length <= sentAlongBytes) links.pushToAll({ type: 'blob', bytes: payload });
     }
-    instance.arm(clock.monotonicMs());
+    instance.scheduleReminder(clock.monotonicMs());
     ownBallots.consider(instance);
     return signed.id;
   }
@@ -131,7 +131,7 @@ export class VoteProposer {
       });
     if (requests.some(({ payload }) => payload.length > proposalLimits.payloadBytes))
       return failure('too_large', `body payload: at most ${proposalLimits.payloadBytes} bytes`, { path: 'payload', in: 'body' });
-    if (requests.some((request) => isSuccession(request.kind) && memberDiffOf(trust, request, request.payload) === undefined))
+    if (requests.some((request) => isMembershipKind(request.kind) && memberDiffOf(trust, request, request.payload) === undefined))
       return failure(
         'invalid_argument',
         'body payload: not a valid change of the members; copy kind, subject and payload from the certificate_required error',
@@ -140,7 +140,7 @@ export class VoteProposer {
           in: 'body',
         },
       );
-    if (requests.some((request) => isSuccession(request.kind) && !endsSoon(request, trust.configuration)))
+    if (requests.some((request) => isMembershipKind(request.kind) && !endsSoon(request, trust.configuration)))
       return failure('invalid_argument', 'a vote on the members may take a day at most, and need no more ballots than a quorum');
     const payloadBytes = requests.reduce((sum, { payload }) => sum + payload.length, 0);
     if (!open.hasRoomFor(self, payloadBytes)) return failure('overloaded', 'this node has too many open votes; try again later');

@@ -16,7 +16,7 @@ import { Bundler } from './bundler.ts';
 import { Certificates } from './certificates.ts';
 import type { VoteContext, VotePorts, VotesOptions } from './context.ts';
 import { EarlyRecords } from './early-records.ts';
-import { Engines } from './engines.ts';
+import { EngineDriver } from './engine-driver.ts';
 import { EvidenceStore } from './evidence-store.ts';
 import { LoggedProposals } from './logged-proposals.ts';
 import type { MembershipDecision } from './membership-decisions.ts';
@@ -74,7 +74,7 @@ export class Voting {
   readonly configuration: EpochConfiguration;
   readonly #configurationOf: (epoch: number) => EpochConfiguration | undefined;
   readonly #ports: VotePorts;
-  readonly #flush = new TurnChanges();
+  readonly #turnChanges = new TurnChanges();
   readonly #boot: BootCounters;
   readonly #authenticator: Authenticator;
   readonly #links: VoteLinks;
@@ -82,17 +82,17 @@ export class Voting {
   readonly #certificates: Certificates;
   readonly #evidence: EvidenceStore;
   readonly #ownBallots: OwnBallots;
-  readonly #engines: Engines;
+  readonly #engineDriver: EngineDriver;
   readonly #recordRouter: RecordRouter;
   readonly #voteProposer: VoteProposer;
   readonly #bundler: Bundler;
   readonly #loggedProposals: LoggedProposals;
   readonly #renewals: Renewals;
-  readonly #repeats: VotesByKey;
+  readonly #votesByKey: VotesByKey;
   readonly #inbox: Inbox<NodeId>;
   readonly #unread = { framesDropped: 0 };
   #keyMs: number;
-  readonly #pace = new AdaptiveTimeouts();
+  readonly #timeouts = new AdaptiveTimeouts();
   readonly #ended = { decided: 0, noConsensus: 0 };
   #hasBooted = false;
   #tickPending = false;
@@ -110,7 +110,7 @@ export class Voting {
     this.#ports = ports;
     const self = configuration.members.findIndex(({ nodeId }) => nodeId === node);
     assert(self >= 0, 'only a member of the epoch votes');
-    const flush = this.#flush;
+    const flush = this.#turnChanges;
     // There may be too many for the arguments of one call.
     for (const change of held.changes) flush.save(change);
     for (const job of held.afterSave) flush.afterSave(job);
@@ -119,7 +119,7 @@ export class Voting {
     const verify = rememberSignatures(ports.budgets.paid(ports.verify), rememberedSignatures);
     const trust = { hashes, verify, configuration };
     const voteCrypto = memberCrypto(hashes, verify, configuration);
-    const context: VoteContext = { ...options, ...ports, self, trust, voteCrypto, boot, flush, pace: this.#pace };
+    const context: VoteContext = { ...options, ...ports, self, trust, voteCrypto, boot, turnChanges, timeouts: this.#timeouts };
     const ownKey = { key: ports.createKey(), generation: boot.generation };
     this.#authenticator = new Authenticator({ hashes, verify, sign, configuration, self, ownKey, boot: boot.number });
     this.#boot = boot;
@@ -144,12 +144,12 @@ export class Voting {
     };
     this.#ownBallots = new OwnBallots(parts);
     const ownBallots = this.#ownBallots;
-    this.#engines = new Engines(parts);
-    this.#recordRouter = new RecordRouter({ ...parts, ownBallots, engines: this.#engines });
-    this.#repeats = new VotesByKey(hashes, held.repeats, flush);
-    const voteProposer = new VoteProposer({ ...parts, ownBallots, repeats: this.#repeats });
+    this.#engineDriver = new EngineDriver(parts);
+    this.#recordRouter = new RecordRouter({ ...parts, ownBallots, engineDriver: this.#engineDriver });
+    this.#votesByKey = new VotesByKey(hashes, held.repeats, flush);
+    const voteProposer = new VoteProposer({ ...parts, ownBallots, repeats: this.#votesByKey });
     this.#voteProposer = voteProposer;
-    const defer = (job: () => void, ms: number): void => ports.defer(() => this.#guard(() => this.#inTurn(job)), ms);
+    const defer = (job: () => void, ms: number): void => ports.defer(() => this.#runOrFail(() => this.#inTurn(job)), ms);
     this.#bundler = new Bundler({ ownBallots, voteProposer, certificates: this.#certificates, defer });
     this.#renewals = held.renewals;
     this.#loggedProposals = new LoggedProposals({ ...parts, recordRouter: this.#recordRouter, renewals: held.renewals });
@@ -161,7 +161,7 @@ export class Voting {
 
   #resume(stored: StoredInstance): void {
     const instance = this.#open.resume(stored);
-    instance.arm(this.#nowMs);
+    instance.scheduleReminder(this.#nowMs);
     this.#ownBallots.consider(instance);
   }
 
@@ -229,10 +229,10 @@ export class Voting {
     for (const instance of all) this.#open.end(instance);
     // Waiting callers check again in the next epoch.
     for (const watcher of this.#certificates.takeWatchers()) this.#ports.defer(watcher, 0);
-    const { changes, afterSave } = this.#flush.take();
+    const { changes, afterSave } = this.#turnChanges.take();
     return {
       renewals: this.#renewals,
-      repeats: this.#repeats.all(),
+      repeats: this.#votesByKey.all(),
       ended,
       again: [],
       boot: this.#boot.record,
@@ -258,7 +258,7 @@ export class Voting {
 
   /** True if `open` has opened a vote with this key. */
   hasKey(key: string): boolean {
-    return this.#repeats.has(key);
+    return this.#votesByKey.has(key);
   }
 
   /** The reason for which `open` would reject the request. */
@@ -278,7 +278,7 @@ export class Voting {
 
   /** Runs a job with the votes of the log. The next turn saves and sends its results. */
   loggedProposals(job: (votes: LoggedProposals) => void): void {
-    this.#guard(() => this.#inTurn(() => job(this.#loggedProposals)));
+    this.#runOrFail(() => this.#inTurn(() => job(this.#loggedProposals)));
   }
 
   /** True while a vote from the log is open here. */
@@ -319,11 +319,11 @@ export class Voting {
    */
   list(limit: number, after?: string): readonly VoteView[] {
     const views: VoteView[] = [];
-    let isBehind = after === undefined;
+    let isPastCursor = after === undefined;
     for (const view of this.#views(after === undefined ? undefined : parseVoteName(after)?.proposal)) {
       if (views.length === limit) break;
-      if (isBehind) views.push(view);
-      else isBehind = view.id === after;
+      if (isPastCursor) views.push(view);
+      else isPastCursor = view.id === after;
     }
     return views;
   }
@@ -358,7 +358,7 @@ export class Voting {
 
   #endedView(certificate: Certificate, item: number): VoteView {
     const view = certifiedView(certificate, this.configurationOf(certificate.attestation.epoch), item);
-    const late = this.#engines.lateChoiceOf(view.proposal);
+    const late = this.#engineDriver.lateChoiceOf(view.proposal);
     return late === undefined ? view : { ...view, lateBallot: view.options[late] };
   }
 
@@ -457,8 +457,8 @@ export class Voting {
     const askedMs = this.#nowMs;
     this.#ports.defer(() => {
       this.#turnDeferred = false;
-      if (!this.#saving && !this.#hasEnded) this.#guard(() => this.#turn(askedMs));
-    }, this.#pace.pauseMs(askedMs));
+      if (!this.#saving && !this.#hasEnded) this.#runOrFail(() => this.#turn(askedMs));
+    }, this.#timeouts.pauseMs(askedMs));
   }
 
   /** Runs the job and schedules a turn to save and send its results. */
@@ -467,7 +467,7 @@ export class Voting {
     this.#deferTurn();
   }
 
-  #guard(job: () => void): void {
+  #runOrFail(job: () => void): void {
     if (this.#stopped) return;
     try {
       job();
@@ -486,13 +486,13 @@ export class Voting {
     this.#read(startedMs);
     // Nothing may be sent before the boot is durable, and a tick sends this node's key to members that lack it.
     if (this.#tickPending && this.#hasBooted) this.#onTick(startedMs);
-    const votes = this.#engines.run();
-    const { changes, afterSave } = this.#flush.take();
+    const votes = this.#engineDriver.run();
+    const { changes, afterSave } = this.#turnChanges.take();
     const outgoing = this.#links.takeOutgoing();
     const endedMs = this.#nowMs;
-    this.#pace.worked(endedMs - startedMs, votes, endedMs);
+    this.#timeouts.worked(endedMs - startedMs, votes, endedMs);
     const finish = (): void => {
-      this.#pace.took(this.#nowMs - askedMs);
+      this.#timeouts.took(this.#nowMs - askedMs);
       if (this.#hasBooted) this.#links.send(outgoing);
       else this.#booted();
       for (const job of afterSave) job();
@@ -502,7 +502,7 @@ export class Voting {
     this.#ports.store.saveVotes(changes, (error) => {
       if (this.#stopped) return;
       if (error !== undefined) return this.#fail(error);
-      this.#guard(() => {
+      this.#runOrFail(() => {
         this.#saving = false;
         finish();
         this.#deferTurn();
@@ -517,7 +517,7 @@ export class Voting {
     this.#inbox.read(this.#ports.clock, (node, bytes) => {
       const from = this.#links.memberOf(node);
       if (from === undefined || !this.#hasBooted) return;
-      const opened = this.#links.open(from, bytes, startedMs);
+      const opened = this.#links.unseal(from, bytes, startedMs);
       for (const record of opened?.records ?? []) this.#recordRouter.take(opened?.from ?? from, record);
     });
     if (!this.#inbox.isEmpty) this.#deferTurn();
@@ -535,14 +535,14 @@ export class Voting {
     this.#links.tick(nowMs);
     if (nowMs - this.#keyMs >= keyLifeMs) this.#rotate(nowMs);
     this.#recordRouter.tick(nowMs);
-    this.#engines.tick(nowMs);
+    this.#engineDriver.tick(nowMs);
     this.#ownBallots.tick(nowMs);
   }
 
   #rotate(nowMs: number): void {
     this.#keyMs = nowMs;
     const generation = this.#boot.nextGeneration(this.#ports.clock.unixMs());
-    this.#flush.afterSave(() => {
+    this.#turnChanges.afterSave(() => {
       this.#authenticator.rotate({ key: this.#ports.createKey(), generation }, this.#nowMs);
       this.#links.announceToAll();
     });

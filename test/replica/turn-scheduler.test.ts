@@ -15,9 +15,9 @@ describe('replica: turns', () => {
   it('takes a turn at once, unless one was asked for', () => {
     const { turns, seen } = counted();
 
-    turns.take();
-    turns.ask();
-    turns.take();
+    turns.runNow();
+    turns.request();
+    turns.runNow();
 
     expect(seen).to.deep.equal({ turns: 1, deferred: 1 });
   });
@@ -26,8 +26,8 @@ describe('replica: turns', () => {
     const { turns, seen } = counted();
     turns.beginSave();
 
-    turns.ask();
-    turns.take();
+    turns.request();
+    turns.runNow();
 
     expect(seen).to.deep.equal({ turns: 0, deferred: 0 });
   });

@@ -16,7 +16,7 @@ describe('node: what is kept of liars', () => {
       configuration,
       configurationOf: () => undefined,
       logger: silentLogger,
-      flush: new TurnChanges(),
+      turnChanges: new TurnChanges(),
     });
     const lies = Array.from({ length: 40 }, (_, i): Evidence => {
       const proposal = electorate.proposal({ proposerSeq: i + 1 }).id;
@@ -53,7 +53,7 @@ describe('votes: the book of evidence', () => {
       configuration: reversed,
       configurationOf: (epoch) => (epoch === 0 ? configuration : undefined),
       logger,
-      flush,
+      turnChanges,
     });
     return { book, flush, logs };
   }

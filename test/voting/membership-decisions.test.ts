@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { Certificate } from '../../src/byzantine/certificates/certificate.ts';
 import type { Proposal } from '../../src/byzantine/proposal.ts';
 import { nodeHashes, verifySignature } from '../../src/crypto/node.ts';
-import { changeKey, endsSoon, mayBind, MembershipDecisions, memberDiffOf } from '../../src/voting/membership-decisions.ts';
+import { changeKey, endsSoon, mayChangeMembers, MembershipDecisions, memberDiffOf } from '../../src/voting/membership-decisions.ts';
 import { adding, newcomers } from '../support/votes/changes.ts';
 import { electorate } from './lone-member.ts';
 
@@ -36,7 +36,7 @@ describe('votes on the members: their terms', () => {
   it('bind a member only with a single item', () => {
     const proposals = [base, { ...base, items: [...base.items, ...base.items] }, { ...base, kind: 'deploy' }];
 
-    expect(proposals.map(mayBind)).to.deep.equal([true, false, false]);
+    expect(proposals.map(mayChangeMembers)).to.deep.equal([true, false, false]);
   });
 
   it('name the nodes that come and go only by the exact bytes of a change', () => {

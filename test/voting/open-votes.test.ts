@@ -19,8 +19,8 @@ describe('node: open votes', () => {
       // It only watches, so it needs no engines.
       boot: { mayVote: false } as VoteContext['boot'],
       clock: { monotonicMs: () => 0, unixMs: () => 0 },
-      flush: new TurnChanges(),
-      pace: new AdaptiveTimeouts(),
+      turnChanges: new TurnChanges(),
+      timeouts: new AdaptiveTimeouts(),
     };
     const open = new OpenVotes(context as VoteContext);
 
@@ -190,7 +190,7 @@ describe('votes: the room of open votes', () => {
 
     hold(7);
 
-    expect([full.isComplete, open.payload(digestOfBytes(Buffer.from('7')))?.length]).to.deep.equal([true, 7]);
+    expect([full.hasAllPayloads, open.payload(digestOfBytes(Buffer.from('7')))?.length]).to.deep.equal([true, 7]);
   });
 });
 

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
+import { isMembershipKind } from '../../byzantine/certificates/epoch-chain.ts';
 import { votesBody } from '../../contract/requests/votes.ts';
 import { cellOf, cellOfKey, cellsFrom } from '../../core/cell.ts';
 import { failure, type FailureCode, QuorateError } from '../../core/errors.ts';
@@ -79,7 +79,7 @@ const ofRegistrations: Way = (call) =>
 const openingVotes: Way = (call) => {
   const { own } = call;
   const cells = [parsePart(votesBody, call.body, 'body')].flat().map(({ kind, subject }) => {
-    if (isSuccession(kind)) return own.number;
+    if (isMembershipKind(kind)) return own.number;
     const task = /^(?:end-)?task:(.*)$/s.exec(subject)?.[1];
     return task === undefined ? 0 : cellOf(task, own.of);
   });

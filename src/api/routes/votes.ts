@@ -1,4 +1,4 @@
-import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
+import { isMembershipKind } from '../../byzantine/certificates/epoch-chain.ts';
 import { evidenceAnswer, openedVotesAnswer, voteAnswer, votesAnswer } from '../../contract/answers/votes.ts';
 import { noQuery, viewQuery } from '../../contract/requests/general.ts';
 import { ballotBody, type VoteBody, voteParams, voteQuery, votesBody, votesQuery } from '../../contract/requests/votes.ts';
@@ -36,7 +36,7 @@ const membersByAdmin = (given: Route): Route => ({
   },
 });
 
-const isOnMembers = (vote: unknown): boolean => isObject(vote) && typeof vote['kind'] === 'string' && isSuccession(vote['kind']);
+const isOnMembers = (vote: unknown): boolean => isObject(vote) && typeof vote['kind'] === 'string' && isMembershipKind(vote['kind']);
 
 /** Any voter can answer these. */
 const sharedRoutes = (node: NodeService): Route[] => [

@@ -31,7 +31,7 @@ export type LinkFlaw =
   | { readonly code: 'certificate_required'; readonly action: GuardedAction };
 
 /** The kinds of votes that change the voters. */
-export const isSuccession = (kind: string): boolean => kind === 'evict' || kind === 'membership';
+export const isMembershipKind = (kind: string): boolean => kind === 'evict' || kind === 'membership';
 
 /**
  * True if a change of the voters requires their certificate. With fewer than 4 voters a certificate proves nothing,

@@ -83,7 +83,7 @@ export class NodePartition {
         onRelayed: (from, frame) => ports.deliver(from, frame),
         publish: (advert) => ports.publish(advert),
         resign: () => replica.resign(),
-        onUnheard: (isUnheard) => replica.links.onUnheard(isUnheard),
+        onUnheard: (isUnheard) => replica.heardPeers.onUnheard(isUnheard),
         campaignSoon: () => replica.campaignSoon(),
         transferTo: (to) => replica.requests.ask({ kind: 'transfer', from: replica.id, to }, undefined, () => {}),
         onOlderCopy: (last, size) => ports.onOlderCopy(last, size),

@@ -97,7 +97,7 @@ export class NodePlacement {
       return {
         nodeId,
         labels,
-        isHeard: replica.links.isReachable(nodeId, nowMs),
+        isHeard: replica.heardPeers.isReachable(nodeId, nowMs),
         score: told?.isFresh === true ? told.advert.score : 0,
         reach: known === undefined ? 0 : (partition.view?.graph.star(nodeId, configuration.voters) ?? 0),
         match: known?.state === 'replicate' && !known.isRejoining ? known.match : undefined,

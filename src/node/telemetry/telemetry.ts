@@ -1,4 +1,4 @@
-import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
+import { isMembershipKind } from '../../byzantine/certificates/epoch-chain.ts';
 import type { Logger } from '../../core/logger.ts';
 import type { Clock } from '../../core/time.ts';
 import type { NodeEvent } from '../../replica/event-log.ts';
@@ -116,7 +116,7 @@ export class Telemetry {
     const { replica, clock } = this.#parts;
     const votes = this.#parts.votes();
     const open = votes?.list(Math.min(votes.counters.open, maxVotesLooked)) ?? [];
-    const needed = open.filter(({ state, kind }) => state === 'open' && isSuccession(kind)).length;
+    const needed = open.filter(({ state, kind }) => state === 'open' && isMembershipKind(kind)).length;
     return [
       this.#metrics.text(replica.state, Math.max(replica.state.ts, clock.unixMs())),
       family('certificates_needed', 'gauge', 'Open votes on a change of the members', [[{}, needed]]),

@@ -58,7 +58,7 @@ export function votesBeside(parts: ReplicaVotesParts, records: readonly VoteReco
       isBelowFloor: () => replica.state.version < floorVersion,
       votes: {
         ...ports,
-        isReachable: (node) => replica.links.isReachable(node, clock.monotonicMs()),
+        isReachable: (node) => replica.heardPeers.isReachable(node, clock.monotonicMs()),
         onNews: (news) => replica.events.note({ ...news, index: replica.appliedIndex, ts: clock.unixMs() }),
       },
     },

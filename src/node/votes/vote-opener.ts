@@ -1,4 +1,4 @@
-import { isSuccession } from '../../byzantine/certificates/epoch-chain.ts';
+import { isMembershipKind } from '../../byzantine/certificates/epoch-chain.ts';
 import { approval } from '../../byzantine/certificates/guard.ts';
 import { type Digest, digestOf } from '../../byzantine/digest.ts';
 import { type Failure, failure, QuorateError } from '../../core/errors.ts';
@@ -48,7 +48,7 @@ export class VoteOpener {
 
   #mayLog({ kind }: VoteRequest, key: string | undefined): boolean {
     const { node, voting } = this.#parts;
-    if (node.state().version < versionWith.loggedVotes || isSuccession(kind)) return false;
+    if (node.state().version < versionWith.loggedVotes || isMembershipKind(kind)) return false;
     return key === undefined ? kind === 'task-approve' : !voting().hasKey(key);
   }
 

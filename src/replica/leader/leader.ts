@@ -107,7 +107,7 @@ export class Leader {
     this.#dispatch = new Dispatch(this.#dispatchParts);
     this.#refill = new Alarm(context, () => {
       this.#dispatch.onRefilled();
-      context.turns.ask();
+      context.turns.request();
     });
     this.#upgrade = new Upgrade(context, divergence, pipeline);
     this.#keyTimers = new TtlTimers(context, parts.reads, expiringKeys);
@@ -255,7 +255,7 @@ export class Leader {
     else {
       this.#parts.snapshots.give(from, question, (reply) => {
         respond(reply);
-        turns.ask();
+        turns.request();
       });
     }
   }
@@ -272,7 +272,7 @@ export class Leader {
       // The round may have gone on under another leader.
       if (ok && raft.role === 'leader' && raft.term === term) then();
     });
-    turns.ask();
+    turns.request();
   }
 
   /**

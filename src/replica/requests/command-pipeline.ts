@@ -65,15 +65,15 @@ export class CommandPipeline implements Proposer {
   readonly #context: Context;
   /** The leader's own commands that must precede these in the log. */
   readonly #preceding: (commands: readonly Command[]) => readonly Command[];
-  readonly #room: SharedCapacity<Sender>;
+  readonly #capacity: SharedCapacity<Sender>;
   /** By session, then by number. A command that opens a session is found by its nonce and token. */
   readonly #pending = new Map<number, TransientMap<number | string, Pending>>();
   /** Commands of clients that are yet to be passed on to the leader, which may be this node. */
-  readonly #clients: FairQueue<Sender, Pending>;
+  readonly #unsent: FairQueue<Sender, Pending>;
   /** Commands of all nodes that wait at this leader, and its own decisions. One node may use half of it. */
-  readonly #queue: FairQueue<NodeId, Queued>;
+  readonly #proposalQueue: FairQueue<NodeId, Queued>;
   /** The leader's own commands in that queue, as JSON. */
-  readonly #added = new Set<string>();
+  readonly #queuedOwnCommands = new Set<string>();
   readonly #openings: Budgets<NodeId>;
   readonly #decodeBudget: DecodeBudget;
   #isRefused = false;
@@ -92,9 +92,9 @@ export class CommandPipeline implements Proposer {
     const { maxPending = defaultPending } = context;
     this.#context = context;
     this.#preceding = preceding;
-    this.#room = new SharedCapacity(maxPending, maxPendingBytes);
-    this.#clients = new FairQueue(maxPending, maxPendingBytes);
-    this.#queue = new FairQueue(4 * maxPending, 2 * maxPendingBytes);
+    this.#capacity = new SharedCapacity(maxPending, maxPendingBytes);
+    this.#unsent = new FairQueue(maxPending, maxPendingBytes);
+    this.#proposalQueue = new FairQueue(4 * maxPending, 2 * maxPendingBytes);
     this.#openings = new Budgets(context.clock, maxOpened);
     this.#decodeBudget = new DecodeBudget(context.clock);
     this.#applyBacklog = new ApplyBacklog(context);
@@ -102,12 +102,12 @@ export class CommandPipeline implements Proposer {
   }
 
   get sizes(): Sizes {
-    return { commands: this.size, sessions: this.#pending.size, decisions: this.#added.size, windowBytes: this.#window.bytes };
+    return { commands: this.size, sessions: this.#pending.size, decisions: this.#queuedOwnCommands.size, windowBytes: this.#window.bytes };
   }
 
   /** Number of commands that clients of this node wait for. */
   get size(): number {
-    return this.#room.items;
+    return this.#capacity.items;
   }
 
   /** The leader's time, for timestamps of entries. */
@@ -124,7 +124,7 @@ export class CommandPipeline implements Proposer {
     this.#usedMs = deadlineMs;
     if (this.#session.is === 'open') return this.#submitNumbered(this.#session, { command, idempotencyKey, by, deadlineMs, done });
     const bytes = encodeSessionCommand({ ...unnumbered(command), idempotencyKey, by }).length;
-    if (!this.#room.take(by ?? 0, bytes)) return done({ ok: false, failure: overloaded });
+    if (!this.#capacity.take(by ?? 0, bytes)) return done({ ok: false, failure: overloaded });
     this.#drafts.push({ command, idempotencyKey, by, deadlineMs, done, bytes });
     return this.#session.is === 'opening' ? undefined : this.#openSession();
   }
@@ -142,7 +142,7 @@ export class CommandPipeline implements Proposer {
       return before({ ok: false, failure: failure('aborted', 'the same command was sent again; the newer request gets the answer') });
     }
     const from = command.by ?? this.#context.applier.state.sessions.ownerOf(session) ?? session;
-    if (!this.#room.take(from, sizeInRoom(command, bytes))) return done({ ok: false, failure: overloaded });
+    if (!this.#capacity.take(from, sizeInRoom(command, bytes))) return done({ ok: false, failure: overloaded });
     const beganMs = this.#context.clock.monotonicMs();
     const pending: Pending = {
       from,
@@ -164,7 +164,7 @@ export class CommandPipeline implements Proposer {
     const ofSession = this.#pending.get(session);
     if (ofSession === undefined) this.#pending.set(session, new TransientMap([[key, pending]]));
     else ofSession.set(key, pending);
-    this.#clients.add(pending);
+    this.#unsent.add(pending);
     return undefined;
   }
 
@@ -208,10 +208,10 @@ export class CommandPipeline implements Proposer {
   add(command: Command): void {
     // A member can ask for the same one thousands of times, and this node's clients would wait behind them.
     const text = JSON.stringify(command);
-    if (this.#added.has(text)) return;
-    this.#added.add(text);
+    if (this.#queuedOwnCommands.has(text)) return;
+    this.#queuedOwnCommands.add(text);
     const sent = unnumbered(command);
-    this.#queue.add({ from: this.#context.id, sent, bytes: encodeSessionCommand(sent) });
+    this.#proposalQueue.add({ from: this.#context.id, sent, bytes: encodeSessionCommand(sent) });
   }
 
   /**
@@ -223,7 +223,7 @@ export class CommandPipeline implements Proposer {
     // If this node doesn't lead, the sender retries.
     const { raft, applier, budgets, leader } = this.#context;
     if (raft.role !== 'leader') return true;
-    if (budgets.isOverdrawn || !this.#queue.fits(from, forwarded.length)) return false;
+    if (budgets.isOverdrawn || !this.#proposalQueue.fits(from, forwarded.length)) return false;
     // A command that waits must not keep its whole frame in memory.
     const bytes = copyBytes(forwarded);
     const command = this.#decodeBudget.decode(from, bytes);
@@ -249,7 +249,7 @@ export class CommandPipeline implements Proposer {
     const isIdle = session !== 0 && leader.isServing && applier.isUpToDate && !sessions.has(session);
     if (isIdle || isForeign) budgets.charge(prices.idleCommand);
     if (isForeign) return false;
-    this.#queue.add({ from, sent: command, bytes, isUnchecked });
+    this.#proposalQueue.add({ from, sent: command, bytes, isUnchecked });
     return true;
   }
 
@@ -262,12 +262,12 @@ export class CommandPipeline implements Proposer {
     if (!isLeader) this.#forget();
     // Once this leader serves, it gets the commands again that it has sent to others before.
     if (leader !== undefined && (!isLeader || known.isServing))
-      while (!this.#clients.isEmpty && !this.#isRefused && this.#passOn(leader)) continue;
+      while (!this.#unsent.isEmpty && !this.#isRefused && this.#passOn(leader)) continue;
     return isLeader && this.#hasProposals ? this.#propose() : [];
   }
 
   get #hasProposals(): boolean {
-    return !this.#queue.isEmpty || this.#refused.length > 0;
+    return !this.#proposalQueue.isEmpty || this.#refused.length > 0;
   }
 
   /** Sends all commands again after a snapshot has replaced the state, which may already include some of them. */
@@ -281,7 +281,7 @@ export class CommandPipeline implements Proposer {
     this.#window.forget();
     for (const pending of this.#all()) {
       // Those that wait come after those that were sent before them.
-      this.#clients.delete(pending);
+      this.#unsent.delete(pending);
       this.#queueAgain(pending);
       pending.sinceMs = this.#context.clock.monotonicMs();
     }
@@ -315,13 +315,13 @@ export class CommandPipeline implements Proposer {
     // A third node may have to relay the frame. A larger command goes alone.
     const taken = batchOf<Pending>(applier.state, leader === id ? maxEntryBytes : maxRelayedBytes / 2, (isWanted) => {
       const mayGo = leader === id ? isWanted : (item: Pending) => isWanted(item) && (this.#decodeBudget.pay(leader, item) || 'later');
-      const next = this.#window.isFull ? undefined : this.#clients.take(mayGo);
+      const next = this.#window.isFull ? undefined : this.#unsent.take(mayGo);
       if (next !== undefined) this.#notePassedOn(next, nowMs);
       return next;
     });
     const batch = taken.filter((pending) => !this.#answerExpired(pending) && !this.#refuseGrowth(pending));
     if (leader === id) {
-      for (const pending of batch) this.#queue.add({ from: id, sent: pending.sent, bytes: pending.bytes, pending, link: undefined });
+      for (const pending of batch) this.#proposalQueue.add({ from: id, sent: pending.sent, bytes: pending.bytes, pending, link: undefined });
     } else if (batch.length > 0) {
       for (const pending of batch) pending.sentMs ??= nowMs;
       outbox.frame(leader, { kind: 'forward', commands: batch.map(({ bytes }) => bytes) });
@@ -336,7 +336,7 @@ export class CommandPipeline implements Proposer {
     const isForeign = ({ isUnchecked, sent, from }: Queued) =>
       isUnchecked === true && isForeignSession(applier.state.sessions, sent.session, from);
     const weigh = (item: Queued) => (isForeign(item) ? 0 : this.#applyBacklog.weigh(item.sent.command));
-    const take = (isWanted: (item: Queued) => boolean) => this.#queue.take((item) => (mustWait(item) ? 'later' : isWanted(item)), weigh);
+    const take = (isWanted: (item: Queued) => boolean) => this.#proposalQueue.take((item) => (mustWait(item) ? 'later' : isWanted(item)), weigh);
     while (this.#hasProposals && !this.#isRefused && !this.#applyBacklog.isFull) {
       const taken = this.#refused.length > 0 ? this.#refused : batchOf(applier.state, maxEntryBytes, take);
       if (taken.length === 0) break;
@@ -357,7 +357,7 @@ export class CommandPipeline implements Proposer {
         break;
       }
       for (const { pending } of batch) if (pending !== undefined) pending.sentMs ??= nowMs;
-      for (const { session, command } of commands) if (session === 0) this.#added.delete(JSON.stringify(command));
+      for (const { session, command } of commands) if (session === 0) this.#queuedOwnCommands.delete(JSON.stringify(command));
       this.#applyBacklog.onProposed(answer.index);
       applier.expect(data, commands);
       proposed.push({ index: answer.index, ts, commands: bare });
@@ -368,9 +368,9 @@ export class CommandPipeline implements Proposer {
   /** Another leader gets the commands from their nodes again, and takes no decisions of this one. */
   #forget(): void {
     this.#applyBacklog.clear();
-    empty(this.#added);
+    empty(this.#queuedOwnCommands);
     this.#refused = [];
-    while (!this.#queue.isEmpty) this.#queue.take();
+    while (!this.#proposalQueue.isEmpty) this.#proposalQueue.take();
   }
 
   /**
@@ -409,7 +409,7 @@ export class CommandPipeline implements Proposer {
 
   #queueAgain(pending: Pending): void {
     this.#noteBack(pending);
-    this.#clients.add(pending);
+    this.#unsent.add(pending);
   }
 
   #noteBack(pending: Pending): void {
@@ -441,9 +441,9 @@ export class CommandPipeline implements Proposer {
     const ofSession = this.#pending.get(session);
     ofSession?.delete(key);
     if (ofSession?.size === 0) this.#pending.delete(session);
-    this.#room.free(from, sizeInRoom(pending.sent, bytes));
+    this.#capacity.free(from, sizeInRoom(pending.sent, bytes));
     this.#noteBack(pending);
-    this.#clients.delete(pending);
+    this.#unsent.delete(pending);
     pending.isOpen = false;
     pending.done(answer);
   }
@@ -488,7 +488,7 @@ export class CommandPipeline implements Proposer {
   #takeDrafts(isTaken: (draft: Draft) => boolean = () => true): readonly Draft[] {
     const taken = this.#drafts.filter(isTaken);
     this.#drafts = this.#drafts.filter((draft) => !isTaken(draft));
-    for (const { bytes, by } of taken) this.#room.free(by ?? 0, bytes);
+    for (const { bytes, by } of taken) this.#capacity.free(by ?? 0, bytes);
     return taken;
   }
 

@@ -104,7 +104,7 @@ export class LeaderQuestions implements LeaderPort {
     const open: Open = { id: this.#nextId++, token, from, bytes, question, deadlineMs, done, ...again };
     this.#open.set(open.id, open);
     this.#unsent.add(open);
-    turns.ask();
+    turns.request();
   }
 
   #takeRoom(token: string, from: Sender, bytes: number): boolean {

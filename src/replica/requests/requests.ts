@@ -94,7 +94,7 @@ export class Requests {
     if (this.#refuses(command, undefined, done)) return undefined;
     if (command.op === 'TakeTask') this.#queues.deliveries.take(command, this.#deadline(timeoutMs), done, by);
     else this.#queues.pipeline.submit(command, idempotencyKey, this.#deadline(timeoutMs), done, by);
-    return this.#context.turns.ask();
+    return this.#context.turns.request();
   }
 
   /** Proposes a command of a client's own session, already encoded. */
@@ -107,7 +107,7 @@ export class Requests {
       });
     if (this.#refuses(command.command, fieldCountOf(bytes), done)) return undefined;
     this.#queues.pipeline.submitEncoded(command, bytes, this.#deadline(undefined), done);
-    return this.#context.turns.ask();
+    return this.#context.turns.request();
   }
 
   read(consistency: Freshness, timeoutMs: number | undefined, done: Done<ReadPoint>): void {
@@ -121,7 +121,7 @@ export class Requests {
     const refused = this.#refusal() ?? this.#refusalBehind();
     if (refused !== undefined) return done({ ok: false, failure: refused });
     this.#queues.reads.add(this.#deadline(timeoutMs), (confirmed) => (confirmed.ok ? answer() : done(confirmed)));
-    return this.#context.turns.ask();
+    return this.#context.turns.request();
   }
 
   /** Once the state is half as old as it may be, begins a round that no read waits for. */

@@ -279,7 +279,7 @@ export class SnapshotKeeper {
       outbox.flush();
       raft.reportSnapshot(asked, { bytes: data.length, chunks });
       // There may be room for another one.
-      return turns.ask();
+      return turns.request();
     });
   }
 
@@ -291,7 +291,7 @@ export class SnapshotKeeper {
     const { raft, store, turns, logger } = this.#context;
     const report = (entries: readonly Entry[]): void => {
       raft.reportEntries(read.to, entries);
-      turns.ask();
+      turns.request();
     };
     store.readEntries(read, (error, entries) =>
       turns.run(() => {

@@ -202,6 +202,6 @@ export class Deliveries {
 
   #submit(command: Command, done: (answer: Answer<CommandResult>) => void): void {
     this.#pipeline.submit(command, undefined, this.#context.clock.monotonicMs() + againMs, done);
-    this.#context.turns.ask();
+    this.#context.turns.request();
   }
 }

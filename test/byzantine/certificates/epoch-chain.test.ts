@@ -6,7 +6,7 @@ import {
   followChain,
   isGuarded,
   isGuardedByDefault,
-  isSuccession,
+  isMembershipKind,
   linkFlawText,
   nextConfiguration,
   sameMembersAfter,
@@ -176,7 +176,7 @@ describe('byzantine: the next epoch at the edges', () => {
       'membership undefined',
       'evict undefined',
     ]);
-    expect(['evict', 'membership', 'deploy'].map(isSuccession)).to.deep.equal([true, true, false]);
+    expect(['evict', 'membership', 'deploy'].map(isMembershipKind)).to.deep.equal([true, true, false]);
   });
 
   it('follows only from the very action that describes it', () => {

@@ -359,8 +359,8 @@ describe('replica: an upgrade that is finished through a follower @slow', () => 
     world.start();
     world.runUntil(3_000_000);
     const [heir = 0, doubter = 0] = world.indices.filter((node) => node !== world.leader);
-    const { links } = defined(world.replica(doubter), 'all nodes run');
-    links.isMinority = () => world.queue.nowUs < 3_500_000;
+    const { heardPeers } = defined(world.replica(doubter), 'all nodes run');
+    heardPeers.isMinority = () => world.queue.nowUs < 3_500_000;
 
     world.transfer([heir]);
     world.runUntil(5_000_000);

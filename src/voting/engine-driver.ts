@@ -13,13 +13,13 @@ import type { VoteContext } from './context.ts';
 import type { EarlyRecords } from './early-records.ts';
 import type { EvidenceStore } from './evidence-store.ts';
 import { ExpiryPacer, isPaced } from './expiry-pacer.ts';
-import { mayBind } from './membership-decisions.ts';
+import { mayChangeMembers } from './membership-decisions.ts';
 import type { OpenVotes } from './open-votes.ts';
 import type { VoteInstance } from './vote-instance.ts';
 import type { VoteLinks } from './vote-links.ts';
 import { memoryChanges } from './vote-records.ts';
 
-export interface EnginesParts extends VoteContext {
+export interface EngineDriverParts extends VoteContext {
   readonly open: OpenVotes;
   readonly certificates: Certificates;
   readonly early: EarlyRecords;
@@ -41,19 +41,19 @@ const maxLateBallots = 1000;
 
 interface ToSign {
   readonly instance: VoteInstance;
-  readonly thing: Signable;
+  readonly signable: Signable;
 }
 
 /**
  * Runs the engines of open votes. It signs their ballots, expiries and attestations with as few signatures as possible,
  * and turns decisions into certificates.
  */
-export class Engines {
-  readonly #parts: EnginesParts;
+export class EngineDriver {
+  readonly #parts: EngineDriverParts;
   readonly #lateChoices = new BoundedMap<ProposalId, number>(maxLateBallots);
   readonly #expiries: ExpiryPacer;
 
-  constructor(parts: EnginesParts) {
+  constructor(parts: EngineDriverParts) {
     this.#parts = parts;
     this.#expiries = new ExpiryPacer(parts.clock);
   }
@@ -63,7 +63,7 @@ export class Engines {
    * work.
    */
   run(): number {
-    const { open, flush } = this.#parts;
+    const { open, turnChanges } = this.#parts;
     const memories = new Map<VoteInstance, DurableVoteState>();
     let votes = 0;
     for (let instances = open.takeTouched(); instances.length > 0; instances = open.takeTouched()) {
@@ -73,14 +73,14 @@ export class Engines {
         const ready = instance.engine?.takeReady();
         if (ready === undefined) continue;
         if (ready.save !== undefined) memories.set(instance, ready.save);
-        for (const thing of this.#obey(instance, ready)) toSign.push({ instance, thing });
+        for (const thing of this.#handleReady(instance, ready)) toSign.push({ instance, signable });
       }
       for (let from = 0; from < toSign.length; from += maxBatch) this.#sign(toSign.slice(from, from + maxBatch));
       for (const instance of instances) this.#certify(instance, false);
     }
     for (const [instance, memory] of memories) {
       // A vote with a certificate needs no other records.
-      if (open.has(instance.proposal.id)) flush.save(...memoryChanges(instance.proposal.id, memory, instance.saved));
+      if (open.has(instance.proposal.id)) turnChanges.save(...memoryChanges(instance.proposal.id, memory, instance.saved));
     }
     return votes;
   }
@@ -112,7 +112,7 @@ export class Engines {
    * have decided and forgotten it while this node was away. A vote on the members may bind this node, so it stays.
    */
   #isIgnored({ proposal, engine, heard }: VoteInstance, nowMs: number): boolean {
-    if (engine === undefined || nowMs < engine.deadlineMs || mayBind(proposal.proposal)) return false;
+    if (engine === undefined || nowMs < engine.deadlineMs || mayChangeMembers(proposal.proposal)) return false;
     const { configuration, links, isReachable } = this.#parts;
     const { members } = configuration;
     const silent = members.filter(({ nodeId }, member) => links.knows(member) && !heard.has(member) && isReachable(nodeId));
@@ -157,9 +157,9 @@ export class Engines {
   }
 
   /** Handles an engine's outstanding work. Returns the things to sign. */
-  #obey(instance: VoteInstance, { toSign, messages, evidence, decided, breach }: EngineReady): Signable[] {
+  #handleReady(instance: VoteInstance, { toSign, messages, evidence, decided, breach }: EngineReady): Signable[] {
     const { id } = instance.proposal;
-    for (const { to, message } of messages) this.#parts.links.say(to, id, message);
+    for (const { to, message } of messages) this.#parts.links.pushMessage(to, id, message);
     for (const lie of evidence) this.#parts.evidence.add(lie);
     if (breach !== undefined)
       this.#parts.logger.error(
@@ -175,17 +175,17 @@ export class Engines {
     const signatures = signBatch(
       hashes,
       sign,
-      batch.map(({ thing }) => thing),
+      batch.map(({ signable }) => signable),
     );
-    for (const [i, { instance, thing }] of batch.entries()) {
+    for (const [i, { instance, signable }] of batch.entries()) {
       const signature = defined(signatures[i], 'a batch has a signature for each thing');
-      if (thing.type === 'ballot') instance.engine?.signed({ ballot: thing.ballot, signature }, clock.monotonicMs());
-      else if (thing.type === 'expiry') instance.engine?.signed({ expiry: thing.expiry, signature }, clock.monotonicMs());
+      if (signable.type === 'ballot') instance.engine?.signed({ ballot: signable.ballot, signature }, clock.monotonicMs());
+      else if (signable.type === 'expiry') instance.engine?.signed({ expiry: signable.expiry, signature }, clock.monotonicMs());
       else {
-        const { proposal, outcome } = thing.attestation;
+        const { proposal, outcome } = signable.attestation;
         instance.attested = { proposal, member: this.#parts.self, outcome, signature };
         instance.attest(instance.attested);
-        instance.arm(clock.monotonicMs());
+        instance.scheduleReminder(clock.monotonicMs());
         this.#parts.links.pushToAll({ type: 'attestation', attestation: instance.attested });
       }
       open.touch(instance);
@@ -213,7 +213,7 @@ export class Engines {
     for (const payload of missing.slice(0, share)) if (asked !== undefined) links.push(asked, { type: 'get', digest: payload });
     if (attested !== undefined) links.pushToAll({ type: 'attestation', attestation: attested });
     if (attested !== undefined || instance.engine === undefined) links.pushToAll({ type: 'get', digest: instance.proposal.id });
-    else if (instance.isComplete && !instance.hasAttestations && !spreads) instance.remindAtMs = Number.POSITIVE_INFINITY;
+    else if (instance.hasAllPayloads && !instance.hasAttestations && !spreads) instance.remindAtMs = Number.POSITIVE_INFINITY;
   }
 
   /**
