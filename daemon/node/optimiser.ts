@@ -39,7 +39,7 @@ function collectEarlyForFleets(agents: () => number): void {
 }
 
 /** Lets V8's old generation grow by so many percent from one collection to the next. With 0, V8 chooses. */
-function limitOldGrowth(percent: number): void {
+export function limitOldGrowth(percent: number): void {
   setFlagsFromString(`--heap-growing-percent=${percent}`);
   // V8 computes the next limit only when it collects. Until then, the heap would grow to the former limit.
   if (percent > 0) collectSoon();
@@ -67,7 +67,7 @@ const maxGrowingSemiSpaceBytes = 12 * 2 ** 20;
  * Keeps V8's young generation small. A running process can't change `--max-semi-space-size`,
  * so this stops the growth instead, and allows it again when V8 has shrunk the space.
  */
-function limitYoungGeneration(): void {
+export function limitYoungGeneration(): void {
   let factor = 2;
   new PerformanceObserver(() => {
     const wanted = semiSpaceBytes() < maxGrowingSemiSpaceBytes ? 2 : 1;
@@ -76,7 +76,7 @@ function limitYoungGeneration(): void {
   }).observe({ type: 'gc' });
 }
 
-function semiSpaceBytes(): number {
+export function semiSpaceBytes(): number {
   const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
   return (space?.space_used_size ?? 0) + (space?.space_available_size ?? 0);
 }

@@ -9,7 +9,7 @@ import { genesisConfiguration } from '../../src/byzantine/configuration.ts';
 import { digestOf } from '../../src/byzantine/digest.ts';
 import { peerIdOf } from '../../src/byzantine/encoding/peer-id.ts';
 import { Engine } from '../../src/byzantine/engine.ts';
-import type { OutgoingStatement } from '../../src/byzantine/messages.ts';
+import type { OutgoingVoteMessage } from '../../src/byzantine/messages.ts';
 import { byzantineQuorum } from '../../src/byzantine/quorum.ts';
 import { defined } from '../../src/core/assert.ts';
 import { nodeHashes, signingKey, verifySignature } from '../../src/crypto/node.ts';
@@ -36,7 +36,7 @@ const signExpiry = (expiry: Expiry): SignedExpiry => ({ expiry, signature: signa
 
 const honest = [0, 1, 2].map((self) => new Engine({ proposalFacts, self, boot: 1, voteCrypto, timeoutMs: 1000, viewMs: () => 150 }, 0));
 // On a real link, an HMAC from channel/authenticator.ts proves `from`.
-const network: (OutgoingStatement & { readonly from: number })[] = [];
+const network: (OutgoingVoteMessage & { readonly from: number })[] = [];
 
 /** One turn of a member's driver, in the order that `EngineReady` requires. */
 function turn(engine: Engine, self: number, nowMs: number): void {

@@ -4,7 +4,7 @@ import { abstain, bitmapOf, type ProposalFacts, type SignedBallot } from '../../
 import { tallyOf } from '../../src/byzantine/ballots/tally.ts';
 import { expired, type Value, type Witness } from '../../src/byzantine/ballots/witness.ts';
 import type { MemberIndex } from '../../src/byzantine/epoch.ts';
-import type { ByzantineMessage, OutgoingStatement, StatementMessage } from '../../src/byzantine/messages.ts';
+import type { ByzantineMessage, OutgoingVoteMessage, StatementMessage } from '../../src/byzantine/messages.ts';
 import type { Random } from '../../src/core/random.ts';
 import type { Forge } from './light-crypto.ts';
 
@@ -44,7 +44,7 @@ export class Liar {
   }
 
   /** Changes a message of the honest engine: drops it, sends it only to some members, or alters it. */
-  twist(outgoing: OutgoingStatement): OutgoingStatement[] {
+  twist(outgoing: OutgoingVoteMessage): OutgoingVoteMessage[] {
     this.#remember(outgoing.message);
     const { to, message } = outgoing;
     const kind = this.#below(10);
@@ -56,7 +56,7 @@ export class Liar {
   }
 
   /** Returns unprompted messages, and sometimes a flood of them. */
-  extraLies(): OutgoingStatement[] {
+  extraLies(): OutgoingVoteMessage[] {
     const kind = this.#below(this.#isSubtle ? 2 : 6);
     if (kind === 0) return this.#help();
     if (kind === 1) return this.#scheme();
@@ -68,7 +68,7 @@ export class Liar {
   }
 
   /** Votes with some members in all phases, so that one of them may decide before the others know. */
-  #help(): OutgoingStatement[] {
+  #help(): OutgoingVoteMessage[] {
     return this.#some().flatMap((to) => {
       const statement = this.#parts.overheard().statements[to];
       const value = statement?.current.findLast((voted) => voted !== undefined);
@@ -89,7 +89,7 @@ export class Liar {
    * Promotes another outcome with all that honest members require: a witness, a leader's proposal, claims of votes in
    * recent views, and votes of its own.
    */
-  #scheme(): OutgoingStatement[] {
+  #scheme(): OutgoingVoteMessage[] {
     const witness = (this.#below(3) > 0 ? this.#pick(this.#witnesses) : undefined) ?? this.#witness();
     const { value } = witness;
     const view = this.#pick(this.#honest())?.view ?? 0;

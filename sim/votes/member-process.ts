@@ -1,7 +1,7 @@
 import type { Ballot, Expiry, ProposalFacts } from '../../src/byzantine/ballots/ballot.ts';
 import { Engine } from '../../src/byzantine/engine.ts';
 import type { MemberIndex } from '../../src/byzantine/epoch.ts';
-import type { ByzantineMessage, OutgoingStatement } from '../../src/byzantine/messages.ts';
+import type { ByzantineMessage, OutgoingVoteMessage } from '../../src/byzantine/messages.ts';
 import type { DurableVoteState, EngineReady } from '../../src/byzantine/ready.ts';
 import { emptyVoteState } from '../../src/byzantine/ready.ts';
 import type { Random } from '../../src/core/random.ts';
@@ -11,7 +11,7 @@ import type { Opinion } from './vote-plan.ts';
 
 /** The events that a process reports to its world. */
 export interface ProcessListener {
-  send(process: MemberProcess, outgoing: OutgoingStatement): void;
+  send(process: MemberProcess, outgoing: OutgoingVoteMessage): void;
   saved(process: MemberProcess, before: DurableVoteState | undefined, after: DurableVoteState): void;
   ready(process: MemberProcess, ready: EngineReady): void;
 }

@@ -1,7 +1,7 @@
 import type { ProposalFacts, SignedBallot } from '../../src/byzantine/ballots/ballot.ts';
 import type { Outcome } from '../../src/byzantine/ballots/witness.ts';
 import type { MemberIndex } from '../../src/byzantine/epoch.ts';
-import type { OutgoingStatement } from '../../src/byzantine/messages.ts';
+import type { OutgoingVoteMessage } from '../../src/byzantine/messages.ts';
 import type { DurableVoteState, EngineReady } from '../../src/byzantine/ready.ts';
 import type { Random } from '../../src/core/random.ts';
 import { EventQueue } from '../event-queue.ts';
@@ -110,7 +110,7 @@ export class VoteWorld implements ProcessListener {
     return this.#processes.filter(({ member }) => this.#plan.lies[member] === undefined);
   }
 
-  send(process: MemberProcess, outgoing: OutgoingStatement): void {
+  send(process: MemberProcess, outgoing: OutgoingVoteMessage): void {
     const { member } = process;
     if (this.#plan.lies[member] === undefined) this.#checks.sent(member, process.disk, outgoing.message);
     if (outgoing.message.type === 'ballot') this.#ballots.add(outgoing.message.ballot);
@@ -135,7 +135,7 @@ export class VoteWorld implements ProcessListener {
     this.#checks.decided(process.member, decided);
   }
 
-  #carry(from: number, { to, message }: OutgoingStatement): void {
+  #carry(from: number, { to, message }: OutgoingVoteMessage): void {
     this.counts.messages++;
     const member = this.#processes[from]?.member ?? 0;
     for (const process of this.#processes) {

@@ -211,7 +211,7 @@ async function routesOf(
   return routes;
 }
 
-const newApp = (guard: BrowserGuard, tls: Tls | undefined): FastifyInstance =>
+const newApp = (checkBrowser: BrowserGuard, tls: Tls | undefined): FastifyInstance =>
   fastify({
     bodyLimit: maxEscapedBodyBytes,
     routerOptions: { maxParamLength },
@@ -219,7 +219,7 @@ const newApp = (guard: BrowserGuard, tls: Tls | undefined): FastifyInstance =>
     schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },
     clientErrorHandler: refuseBroken,
     frameworkErrors: (error, request, reply) => {
-      sendProblem(reply, guard(request.raw) ?? problem(400, 'invalid_argument', error.message));
+      sendProblem(reply, checkBrowser(request.raw) ?? problem(400, 'invalid_argument', error.message));
     },
   });
 
@@ -241,15 +241,15 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   let tlsNow = tls;
   const fetch = voterFetch(() => tlsNow);
   const routes = await routesOf(node, drain, access, { ...rules, host }, () => tlsNow);
-  const guard = browserGuard(rules);
-  const app = newApp(guard, tls);
+  const checkBrowser = browserGuard(rules);
+  const app = newApp(checkBrowser, tls);
   const open = new OpenRequests();
   const idempotencyCache = new IdempotencyCache();
   const callers = new WeakMap<FastifyRequest, Caller>();
   const clientOf = (request: FastifyRequest): string => callers.get(request)?.id ?? sourceOf(request.ip);
   // A client's lists delay neither other clients nor its own heartbeats.
   const turn = (request: FastifyRequest): Promise<void> => open.turn(`${clientOf(request)} ${request.routeOptions.url}`, request.raw);
-  boundRequests(app, open, guard, rules, clientOf);
+  boundRequests(app, open, checkBrowser, rules, clientOf);
   if (owners !== undefined) refuseOtherUsers(app, owners, routes);
   describeRequests(app, node);
   followDrain(app, drain);
@@ -278,7 +278,7 @@ export async function startApi(node: NodeService, { host, port, tls, starting, l
   answerStrays(app, node, routes, logger);
   const { server } = app;
   server.on('connection', () => open.onConnection());
-  const closeStreams = attachStream(server, node, { guard, owners, access, drain }, logger);
+  const closeStreams = attachStream(server, node, { guard: checkBrowser, owners, access, drain }, logger);
   await app.ready();
   await listen(server, { host, port }, starting);
   const address = server.address();
@@ -317,13 +317,13 @@ function allowOrigin({ method, headers }: FastifyRequest, reply: FastifyReply, {
 function boundRequests(
   app: FastifyInstance,
   open: OpenRequests,
-  guard: BrowserGuard,
+  checkBrowser: BrowserGuard,
   rules: BrowserRules,
   clientOf: (request: FastifyRequest) => string,
 ): void {
   app.addHook('onRequest', (request, reply, next) => {
     if (mayBeEmbedded(request.raw)) void reply.headers(notEmbedded);
-    const refused = guard(request.raw) ?? open.admit();
+    const refused = checkBrowser(request.raw) ?? open.admit();
     if (refused !== undefined) sendProblem(reply, refused);
     else if (allowOrigin(request, reply, rules) === undefined) next();
   });

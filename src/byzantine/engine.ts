@@ -3,7 +3,7 @@ import type { Statement } from './agreement/statement.ts';
 import { contradictionIn, firstStatement, isNewer, regressionOf, valuesOf } from './agreement/statement.ts';
 import { ViewTimers } from './agreement/timers.ts';
 import { Witnesses } from './agreement/witnesses.ts';
-import type { BallotVerdict } from './ballots/ballot-box.ts';
+import type { StepVerdict } from './ballots/ballot-box.ts';
 import { BallotBox, ignored, rejected, taken } from './ballots/ballot-box.ts';
 import {
   type Ballot,
@@ -20,7 +20,7 @@ import {
 import type { VoteCrypto, Value, Witness } from './ballots/witness.ts';
 import type { MemberIndex } from './epoch.ts';
 import type { Evidence } from './evidence.ts';
-import type { ByzantineMessage, OutgoingStatement, StatementMessage } from './messages.ts';
+import type { ByzantineMessage, OutgoingVoteMessage, StatementMessage } from './messages.ts';
 import type { Peer } from './peers.ts';
 import { VotePeers } from './peers.ts';
 import { faultTolerance } from './quorum.ts';
@@ -53,9 +53,9 @@ export interface EngineOptions {
  * One member's part in one Byzantine vote: it gathers ballots, derives an outcome, and agrees on it with the other
  * members. It tolerates F Byzantine members.
  *
- * After a restart it never contradicts what it sent before: the state to save is in the same `Ready` as the messages
- * that wait for it. Its memory is bounded: for each member the newest statement, two ballots, two expiries and one
- * witness, plus `maxWitnesses` witnesses.
+ * After a restart it never contradicts what it sent before: the state to save is in the same `EngineReady` as the
+ * messages that wait for it. Its memory is bounded: for each member the newest statement, two ballots, two expiries and
+ * one witness, plus `maxWitnesses` witnesses.
  *
  * Times are in milliseconds of a monotonic clock.
  */
@@ -76,7 +76,7 @@ export class Engine {
   /** The bitmap of the items in this member's newest expiry, which may still await its signature. */
   #expiring: Uint8Array | undefined;
   #toSign: (Ballot | Expiry)[] = [];
-  #messages: OutgoingStatement[] = [];
+  #messages: OutgoingVoteMessage[] = [];
   #evidence: Evidence[] = [];
   /** The statement as last broadcast. */
   #said: Statement;
@@ -164,7 +164,7 @@ export class Engine {
   }
 
   /** Handles a message from another member. The caller has authenticated the sender. */
-  step(from: MemberIndex, message: ByzantineMessage, nowMs: number): BallotVerdict {
+  step(from: MemberIndex, message: ByzantineMessage, nowMs: number): StepVerdict {
     const peer = this.#peers.get(from);
     if (this.#hasStopped || peer === undefined) return ignored;
     const verdict = this.#take(from, peer, message, nowMs);
@@ -227,7 +227,7 @@ export class Engine {
     return { statement: this.statement, ballot: this.#ballot, expiry: this.#expiry, witnesses: this.#witnesses.kept };
   }
 
-  #take(from: MemberIndex, peer: Peer, message: ByzantineMessage, nowMs: number): BallotVerdict {
+  #take(from: MemberIndex, peer: Peer, message: ByzantineMessage, nowMs: number): StepVerdict {
     switch (message.type) {
       case 'statement':
         return this.#takeStatement(from, peer, message, nowMs);
@@ -251,7 +251,7 @@ export class Engine {
    * happens if its files were restored from an old copy. Without this it might cast a second ballot, which would be
    * evidence against it.
    */
-  #remember(verdict: BallotVerdict): BallotVerdict {
+  #remember(verdict: StepVerdict): StepVerdict {
     const ballot = this.#box.ballotOf(this.#self);
     const expiry = this.#box.expiryOf(this.#self);
     if (verdict.type !== 'taken' || (ballot === this.#ballot && expiry === this.#expiry)) return verdict;
@@ -263,7 +263,7 @@ export class Engine {
     return verdict;
   }
 
-  #takeWitness(from: MemberIndex, witness: Witness): BallotVerdict {
+  #takeWitness(from: MemberIndex, witness: Witness): StepVerdict {
     // The witness may contain a ballot of this member that is missing in its memory.
     const verdict = this.#remember(this.#witnesses.offer(from, witness));
     if (verdict.type === 'taken' && this.#witnesses.keep(this.statement)) this.#mustSave = true;
@@ -273,7 +273,7 @@ export class Engine {
   /**
    * Stores a peer's statement if it is well formed and newer. A statement that contradicts the last one is evidence.
    */
-  #takeStatement(from: MemberIndex, peer: Peer, message: StatementMessage, nowMs: number): BallotVerdict {
+  #takeStatement(from: MemberIndex, peer: Peer, message: StatementMessage, nowMs: number): StepVerdict {
     const { statement, ballots, expiries, asks } = message;
     if (!isBitmap(ballots, this.#proposalFacts.n) || !isBitmap(expiries, this.#proposalFacts.n)) return rejected('malformed bitmap');
     const why = contradictionIn(statement, this.#agreement.leaderOf(statement.view) === from);

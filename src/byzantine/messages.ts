@@ -49,7 +49,7 @@ interface WantMessage {
 /** The messages within one vote. The frame has the sender and receiver; the record names the vote. */
 export type ByzantineMessage = StatementMessage | BallotMessage | ExpiryMessage | WitnessMessage | WantMessage;
 
-export interface OutgoingStatement {
+export interface OutgoingVoteMessage {
   readonly to: MemberIndex;
   readonly message: ByzantineMessage;
 }

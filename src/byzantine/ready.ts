@@ -3,7 +3,7 @@ import { firstStatement } from './agreement/statement.ts';
 import type { Ballot, Expiry, SignedBallot, SignedExpiry } from './ballots/ballot.ts';
 import type { Value, Witness } from './ballots/witness.ts';
 import type { Evidence } from './evidence.ts';
-import type { OutgoingStatement } from './messages.ts';
+import type { OutgoingVoteMessage } from './messages.ts';
 
 /** The state of a vote that a member must keep on disk. A member that lost it must not vote again in this epoch. */
 export interface DurableVoteState {
@@ -35,7 +35,7 @@ export interface EngineReady {
   /** The complete memory, if it changed. */
   readonly save: DurableVoteState | undefined;
   /** Send these only once `save` is durable, so that a restart can't contradict them. */
-  readonly messages: readonly OutgoingStatement[];
+  readonly messages: readonly OutgoingVoteMessage[];
   /**
    * The decided value, reported once per start. Don't act on it: this member attests it, and only a certificate with a
    * quorum's attestations may be acted on.

@@ -25,19 +25,19 @@ export const isLost = (record: BootRecord | undefined): boolean => record?.lostU
  * makes them.
  */
 export class BootCounters {
-  readonly #flush: TurnChanges;
+  readonly #turnChanges: TurnChanges;
   #record: BootRecord;
 
   /**
    * Counts a start. Boot and generation are higher than all earlier ones, even if those were lost with a disk, as long
    * as the wall clock is right.
    */
-  constructor(before: BootRecord | undefined, { configuration, from, hasLostStore }: Beginning, unixMs: number, flush: TurnChanges) {
+  constructor(before: BootRecord | undefined, { configuration, from, hasLostStore }: Beginning, unixMs: number, turnChanges: TurnChanges) {
     const { members, epoch } = configuration;
     const isSameEpoch = before?.epoch === epoch;
     const lostUntil = hasLostStore ? untilReadmitted : before?.lostUntil;
     const boot = Math.max((before?.boot ?? 0) + 1, seconds(unixMs));
-    this.#flush = flush;
+    this.#turnChanges = turnChanges;
     this.#record = {
       boot,
       generation: Math.max((before?.generation ?? 0) + 1, boot),
@@ -49,7 +49,7 @@ export class BootCounters {
       forgotten: members.map((_, member) => (isSameEpoch ? (before.forgotten[member] ?? 0) : 0)),
       forgottenChanges: isSameEpoch ? (before.forgottenChanges ?? before.forgotten) : [],
     };
-    flush.save(bootChange(this.#record));
+    turnChanges.save(bootChange(this.#record));
   }
 
   get record(): BootRecord {
@@ -111,7 +111,7 @@ export class BootCounters {
 
   #change(change: Partial<BootRecord>): void {
     this.#record = { ...this.#record, ...change };
-    this.#flush.save(bootChange(this.#record));
+    this.#turnChanges.save(bootChange(this.#record));
   }
 }
 

@@ -24,7 +24,7 @@ export interface Certified {
 interface CertificatesParts {
   readonly hashes: Hashes;
   readonly boot: BootCounters;
-  readonly flush: TurnChanges;
+  readonly turnChanges: TurnChanges;
   readonly isByPolicy: (proposal: Proposal) => boolean;
   /** Called with each new certificate once it is durable. */
   readonly onAdded: (certificate: Certificate) => void;
@@ -38,7 +38,7 @@ type StoredCertificates = Pick<StoredVotes, 'certificates' | 'byPolicy'>;
  * displace none that people have decided.
  */
 export class Certificates {
-  readonly #flush: TurnChanges;
+  readonly #turnChanges: TurnChanges;
   readonly #boot: BootCounters;
   readonly #hashes: Hashes;
   /** Encoded certificates, oldest first. Decoding all of them would burden the garbage collector. */
@@ -55,9 +55,9 @@ export class Certificates {
   readonly #onAdded: (certificate: Certificate) => void;
   readonly #watchers = new Map<string, Set<() => void>>();
 
-  constructor(stored: StoredCertificates, { hashes, boot, flush, isByPolicy, onAdded }: CertificatesParts) {
+  constructor(stored: StoredCertificates, { hashes, boot, turnChanges, isByPolicy, onAdded }: CertificatesParts) {
     this.#hashes = hashes;
-    this.#flush = flush;
+    this.#turnChanges = turnChanges;
     this.#boot = boot;
     this.#onAdded = onAdded;
     this.#isByPolicy = isByPolicy;
@@ -71,7 +71,7 @@ export class Certificates {
     });
     for (const { id, proposer, bytes } of found.toSorted((a, b) => a.order - b.order)) this.#keep(id, proposer, bytes);
     // After a rollback, an earlier release deletes certificates without their marks.
-    for (const id of stored.byPolicy) if (!this.has(id)) flush.save(forgetByPolicy(id));
+    for (const id of stored.byPolicy) if (!this.has(id)) turnChanges.save(forgetByPolicy(id));
   }
 
   /** Returns the certificate as it was sent. */
@@ -118,14 +118,14 @@ export class Certificates {
     this.#sought.delete(id);
     if (this.#isByPolicy(proposal)) {
       this.#byPolicy.add(id);
-      this.#flush.save(byPolicyChange(id));
+      this.#turnChanges.save(byPolicyChange(id));
     }
     this.#keep(id, this.#payerOf(certificate), copyBytes(bytes));
     this.#note(certificate);
-    this.#flush.save(certificateChange(id, bytes));
+    this.#turnChanges.save(certificateChange(id, bytes));
     const quota = this.#quotaOf(id);
     for (let excess = quota.takeExcess(); excess !== undefined; excess = quota.takeExcess()) this.#forget(excess);
-    this.#flush.afterSave(() => {
+    this.#turnChanges.afterSave(() => {
       this.#onAdded(certificate);
       this.#decoded.touch(id, certificate);
       const watchers = this.#watchers.get(id) ?? [];
@@ -191,7 +191,7 @@ export class Certificates {
     const certificate = this.get(id);
     if (certificate !== undefined) this.#boot.forget(certificate.proposal.proposal);
     this.#certificates.delete(id);
-    this.#flush.save(forgetCertificate(id));
-    if (this.#byPolicy.delete(id)) this.#flush.save(forgetByPolicy(id));
+    this.#turnChanges.save(forgetCertificate(id));
+    if (this.#byPolicy.delete(id)) this.#turnChanges.save(forgetByPolicy(id));
   }
 }

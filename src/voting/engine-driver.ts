@@ -73,7 +73,7 @@ export class EngineDriver {
         const ready = instance.engine?.takeReady();
         if (ready === undefined) continue;
         if (ready.save !== undefined) memories.set(instance, ready.save);
-        for (const thing of this.#handleReady(instance, ready)) toSign.push({ instance, signable });
+        for (const signable of this.#handleReady(instance, ready)) toSign.push({ instance, signable });
       }
       for (let from = 0; from < toSign.length; from += maxBatch) this.#sign(toSign.slice(from, from + maxBatch));
       for (const instance of instances) this.#certify(instance, false);

@@ -11,7 +11,7 @@ const maxPerNode = 32;
 /** The most evidence that is kept for all nodes and epochs together; the oldest is deleted first. */
 const maxKept = 4096;
 
-type EvidenceContext = Pick<VoteContext, 'configuration' | 'configurationOf' | 'logger' | 'flush'>;
+type EvidenceContext = Pick<VoteContext, 'configuration' | 'configurationOf' | 'logger' | 'turnChanges'>;
 
 /**
  * Evidence of Byzantine members of this and earlier epochs: one piece for each member, vote and kind. It is durable

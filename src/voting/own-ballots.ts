@@ -19,7 +19,10 @@ interface OwnBallotsParts extends VoteContext {
   readonly certificates: Certificates;
 }
 
-/** This node's opinions: one final ballot per vote, cast by policy, by an agent or by an operator. */
+/**
+ * This node's ballots: one final ballot per vote, cast by policy, by an agent or by an operator. For votes on the
+ * members, it also has the rules that keep this node from approving two changes that contradict each other.
+ */
 export class OwnBallots {
   readonly #parts: OwnBallotsParts;
   /** The kinds that each other member approves automatically, as received since this node's start. */
@@ -40,7 +43,8 @@ export class OwnBallots {
     const { proposal } = instance.proposal;
     const approve = proposal.options.indexOf(approval);
     if (!this.#hasHeardQuorum || !this.#awaitsBallot(instance) || approve < 0) return;
-    const isWanted = isMembershipKind(proposal.kind) && changeKey(proposal) === this.#renewal ? this.#wantsRenewal() : this.approves(proposal);
+    const isWanted =
+      isMembershipKind(proposal.kind) && changeKey(proposal) === this.#renewal ? this.#wantsRenewal() : this.approves(proposal);
     if (!isWanted && !this.#wantsNewcomers(instance)) return;
     if (!this.#isBarred(instance, approve) && this.#obstacleTo(instance, approve) === undefined) this.#cast(instance, approve);
   }
@@ -59,7 +63,7 @@ export class OwnBallots {
     if (isMembershipKind(ended)) this.#lookAgain();
   }
 
-  /** Checks again, because a new node may have caught up. */
+  /** Looks at the open votes on the members again, because a new node may have caught up. */
   tick(nowMs: number): void {
     if (nowMs - this.#lookedMs < lookAgainMs) return;
     this.#lookedMs = nowMs;
@@ -139,7 +143,7 @@ export class OwnBallots {
     return proposal.items.length > 1 || this.passesByPolicy(proposal);
   }
 
-  /** The same for a vote with one item, which may have no proposal yet. */
+  /** True if policies alone can approve a vote with one item, which may have no proposal yet. */
   passesByPolicy({ kind, options, minSupport }: Pick<VoteRequest, 'kind' | 'options' | 'minSupport'>): boolean {
     const policies = [this.#parts.autoApprove, ...this.#policies.values()];
     const approving = policies.filter((kinds) => isApprovedBy(kinds, kind)).length;

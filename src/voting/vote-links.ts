@@ -22,13 +22,13 @@ const announceEveryMs = 200;
 const askForKeyEveryMs = 500;
 
 /**
- * Sends and receives the authenticated frames of votes. It collects the records for each member until the next flush,
+ * Sends and receives the authenticated frames of votes. It collects the records for each member until `takeOutgoing`,
  * and exchanges keys.
  */
 export class VoteLinks {
   readonly #context: VoteContext;
   readonly #authenticator: Authenticator;
-  readonly #onMet: (member: MemberIndex) => void;
+  readonly #onMemberConnected: (member: MemberIndex) => void;
   readonly #outgoing: Uint8Array[][];
   readonly #announcedMs: number[];
   /** The last encoded message, so that a broadcast is encoded once. */
@@ -37,11 +37,14 @@ export class VoteLinks {
   /** Frames that were malformed or failed authentication. */
   refused = 0;
 
-  /** @param onMet called when a member announces a new key: it has restarted, or connects for the first time. */
-  constructor(context: VoteContext, authenticator: Authenticator, onMet: (member: MemberIndex) => void) {
+  /**
+   * @param onMemberConnected called when a member announces a new key: it has restarted, or connects for the first
+   * time.
+   */
+  constructor(context: VoteContext, authenticator: Authenticator, onMemberConnected: (member: MemberIndex) => void) {
     this.#context = context;
     this.#authenticator = authenticator;
-    this.#onMet = onMet;
+    this.#onMemberConnected = onMemberConnected;
     const { members } = context.configuration;
     this.#outgoing = members.map(() => []);
     this.#others = members.flatMap((_, member) => (member === context.self ? [] : [member]));
@@ -58,7 +61,7 @@ export class VoteLinks {
     return this.#authenticator.knows(member);
   }
 
-  /** Queues a record for a member until the next flush. */
+  /** Queues a record for a member until `takeOutgoing`. */
   push(to: MemberIndex, record: FrameRecord): void {
     this.#outgoing[to]?.push(encodeRecord(record));
   }
@@ -139,7 +142,7 @@ export class VoteLinks {
       // The member may have started after this node announced its key.
       this.#announcedMs[from] = Number.NEGATIVE_INFINITY;
       this.announce(from, nowMs);
-      this.#onMet(from);
+      this.#onMemberConnected(from);
       return undefined;
     }
     const opened = this.#authenticator.open(bytes, from, nowMs);

@@ -181,13 +181,13 @@ const encoder = new TextEncoder();
  */
 export class VotesByKey {
   readonly #hashes: Hashes;
-  readonly #flush: TurnChanges;
+  readonly #turnChanges: TurnChanges;
   /** Keyed by the digest of the client's key; oldest first. */
   readonly #opened = new BoundedMap<Digest, Repeat>(maxKeys);
 
-  constructor(hashes: Hashes, stored: readonly Repeat[], flush: TurnChanges) {
+  constructor(hashes: Hashes, stored: readonly Repeat[], turnChanges: TurnChanges) {
     this.#hashes = hashes;
-    this.#flush = flush;
+    this.#turnChanges = turnChanges;
     for (const repeat of stored) this.#opened.set(repeat.key, repeat);
   }
 
@@ -208,8 +208,8 @@ export class VotesByKey {
     if (this.#opened.has(key)) return;
     const repeat = { key, firstMs, request: this.#requestDigest(request), id };
     const dropped = this.#opened.push(key, repeat);
-    if (dropped !== undefined) this.#flush.save(forgetRepeat(dropped));
-    this.#flush.save(repeatChange(repeat));
+    if (dropped !== undefined) this.#turnChanges.save(forgetRepeat(dropped));
+    this.#turnChanges.save(repeatChange(repeat));
   }
 
   /** Oldest first. */

@@ -110,11 +110,11 @@ export class Voting {
     this.#ports = ports;
     const self = configuration.members.findIndex(({ nodeId }) => nodeId === node);
     assert(self >= 0, 'only a member of the epoch votes');
-    const flush = this.#turnChanges;
+    const turnChanges = this.#turnChanges;
     // There may be too many for the arguments of one call.
-    for (const change of held.changes) flush.save(change);
-    for (const job of held.afterSave) flush.afterSave(job);
-    const boot = new BootCounters(held.boot, options, clock.unixMs(), flush);
+    for (const change of held.changes) turnChanges.save(change);
+    for (const job of held.afterSave) turnChanges.afterSave(job);
+    const boot = new BootCounters(held.boot, options, clock.unixMs(), turnChanges);
     this.#inbox = new Inbox(ports.budgets, this.#unread);
     const verify = rememberSignatures(ports.budgets.paid(ports.verify), rememberedSignatures);
     const trust = { hashes, verify, configuration };
@@ -129,7 +129,7 @@ export class Voting {
     this.#certificates = new Certificates(held, {
       hashes,
       boot,
-      flush,
+      turnChanges,
       isByPolicy: (proposal) => this.#ownBallots.isByPolicy(proposal),
       onAdded: (certificate) => this.#tellEnd(certificate),
     });
@@ -146,7 +146,7 @@ export class Voting {
     const ownBallots = this.#ownBallots;
     this.#engineDriver = new EngineDriver(parts);
     this.#recordRouter = new RecordRouter({ ...parts, ownBallots, engineDriver: this.#engineDriver });
-    this.#votesByKey = new VotesByKey(hashes, held.repeats, flush);
+    this.#votesByKey = new VotesByKey(hashes, held.repeats, turnChanges);
     const voteProposer = new VoteProposer({ ...parts, ownBallots, repeats: this.#votesByKey });
     this.#voteProposer = voteProposer;
     const defer = (job: () => void, ms: number): void => ports.defer(() => this.#runOrFail(() => this.#inTurn(job)), ms);

@@ -26,8 +26,8 @@ describe("votes: a node's record of its starts", () => {
   const start = (
     before: BootRecord | undefined,
     { epoch = 0, from = 0, hasLostStore = false, unixMs = 0 } = {},
-    flush = new TurnChanges(),
-  ) => new BootCounters(before, { configuration: { ...electorate.configuration, epoch }, from, hasLostStore }, unixMs, flush);
+    turnChanges = new TurnChanges(),
+  ) => new BootCounters(before, { configuration: { ...electorate.configuration, epoch }, from, hasLostStore }, unixMs, turnChanges);
   const numbersOf = ({ number, generation }: BootCounters) => [number, generation];
   const proposal = (changes = {}) => electorate.proposal({ proposer: 2, proposerSeq: 1, ...changes }).proposal;
 
@@ -43,11 +43,11 @@ describe("votes: a node's record of its starts", () => {
   });
 
   it('gives each new key a higher generation, at least that of the clock, and stores it', () => {
-    const flush = new TurnChanges();
-    const boot = start(earlier, {}, flush);
+    const turnChanges = new TurnChanges();
+    const boot = start(earlier, {}, turnChanges);
 
     expect([boot.nextGeneration(0), boot.nextGeneration(90_000), boot.generation]).to.deep.equal([22, 90, 90]);
-    expect(flush.take().changes.at(-1)).to.deep.equal(bootChange(boot.record));
+    expect(turnChanges.take().changes.at(-1)).to.deep.equal(bootChange(boot.record));
   });
 
   it('keeps what it has forgotten within an epoch, and nothing of that in the next', () => {
@@ -90,14 +90,14 @@ describe("votes: a node's record of its starts", () => {
   });
 
   it('writes nothing as the log grows, unless the node had lost its disk', () => {
-    const flush = new TurnChanges();
-    const boot = start(earlier, {}, flush);
-    flush.take();
+    const turnChanges = new TurnChanges();
+    const boot = start(earlier, {}, turnChanges);
+    turnChanges.take();
 
     boot.lastsUpTo(100);
     boot.recovered(100);
 
-    expect(flush.take().changes).to.deep.equal([]);
+    expect(turnChanges.take().changes).to.deep.equal([]);
   });
 
   it('begins like that of a new node, but without a vote, if the node has no record and knows of the loss', () => {

@@ -10,7 +10,7 @@ function bundling(refusal?: object) {
   const certify: (() => void)[] = [];
   const answers: unknown[] = [];
   const bundler = new Bundler({
-    ownBallots: { isLeftToMachines: () => true },
+    ownBallots: { isAutoApprovedByAll: () => true },
     voteProposer: {
       refusal: () => undefined,
       openBundle: ({ length }: readonly unknown[], done: (answer: unknown) => void) =>

@@ -153,7 +153,7 @@ describe('node: bundles of votes', () => {
     const timers: { job: () => void; ms: number }[] = [];
     const saves: ((answer: object) => void)[] = [];
     const bundler = new Bundler({
-      ownBallots: { isLeftToMachines: () => true },
+      ownBallots: { isAutoApprovedByAll: () => true },
       voteProposer: { refusal: () => undefined, openBundle: (_: unknown, done: () => void) => saves.push(done) },
       defer: (job: () => void, ms: number) => timers.push({ job, ms }),
     } as never);
@@ -170,7 +170,7 @@ describe('node: bundles of votes', () => {
   it('gather for longer, the more of them are undecided', () => {
     const waits: number[] = [];
     const bundler = new Bundler({
-      ownBallots: { isLeftToMachines: () => true },
+      ownBallots: { isAutoApprovedByAll: () => true },
       voteProposer: { refusal: () => undefined, openBundle: () => {} },
       defer: (job: () => void, ms: number) => (waits.push(ms), job()),
     } as never);

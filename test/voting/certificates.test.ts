@@ -13,30 +13,30 @@ import { LoneMember, proposalWith, records } from './lone-member.ts';
 
 const certificatesOf = (
   boot: BootCounters,
-  flush: TurnChanges,
+  turnChanges: TurnChanges,
   certificates: readonly Uint8Array[] = [],
   byPolicy: readonly ProposalId[] = [],
 ) =>
   new Certificates(
     { certificates, byPolicy: new Set(byPolicy) },
-    { hashes: nodeHashes, boot, flush, isByPolicy: ({ kind }) => kind === 'release', onAdded() {} },
+    { hashes: nodeHashes, boot, turnChanges, isByPolicy: ({ kind }) => kind === 'release', onAdded() {} },
   );
 
 describe('votes: certificates by policy and of people', () => {
   const electorate = new Electorate(4);
 
   function shelf(stored: readonly Uint8Array[] = [], byPolicy: readonly ProposalId[] = []) {
-    const flush = new TurnChanges();
-    const boot = new BootCounters(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, flush);
-    flush.take();
-    const certificates = certificatesOf(boot, flush, stored, byPolicy);
+    const turnChanges = new TurnChanges();
+    const boot = new BootCounters(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, turnChanges);
+    turnChanges.take();
+    const certificates = certificatesOf(boot, turnChanges, stored, byPolicy);
     /** A certificate that counts a third of a quota. */
     const addLarge = (kind: string, proposerSeq: number): ProposalId => {
       const certificate = electorate.certificate({ proposal: electorate.proposal({ kind, proposer: 0, proposerSeq }) });
       certificates.add({ certificate, bytes: new Uint8Array(21 * 1024 * 1024) });
       return certificate.proposal.id;
     };
-    return { flush, boot, certificates, addLarge };
+    return { turnChanges, boot, certificates, addLarge };
   }
 
   it('displace only their own class', () => {
@@ -50,12 +50,12 @@ describe('votes: certificates by policy and of people', () => {
   it('are deleted from the disk with their class, and their votes are never held again', () => {
     const certificate = electorate.certificate({ proposal: electorate.proposal({ kind: 'deploy', proposer: 0, proposerSeq: 7 }) });
     const { id, proposal } = certificate.proposal;
-    const { flush, boot, certificates } = shelf([encodeCertificate(certificate)], [id]);
+    const { turnChanges, boot, certificates } = shelf([encodeCertificate(certificate)], [id]);
     const next = electorate.certificate({ proposal: electorate.proposal({ kind: 'release', proposer: 0, proposerSeq: 8 }) });
 
     certificates.add({ certificate: next, bytes: new Uint8Array(64 * 1024 * 1024) });
 
-    expect(flush.take().changes).to.deep.include.members([forgetCertificate(id), forgetByPolicy(id)]);
+    expect(turnChanges.take().changes).to.deep.include.members([forgetCertificate(id), forgetByPolicy(id)]);
     expect([boot.mayHaveForgotten(proposal), [...certificates.held().byPolicy]]).to.deep.equal([true, [next.proposal.id]]);
   });
 
@@ -79,7 +79,7 @@ describe('votes: certificates by policy and of people', () => {
     const kept = electorate.certificate();
     const gone = someDigest(1);
 
-    expect(shelf([encodeCertificate(kept)], [kept.proposal.id, gone]).flush.take().changes).to.deep.equal([forgetByPolicy(gone)]);
+    expect(shelf([encodeCertificate(kept)], [kept.proposal.id, gone]).turnChanges.take().changes).to.deep.equal([forgetByPolicy(gone)]);
   });
 });
 
@@ -90,14 +90,14 @@ describe('votes: the certificates that a node keeps', () => {
     const stored = [encodeCertificate(electorate.certificate({ proposal }))];
 
     const numbers = [0, 1].map((epoch) => {
-      const flush = new TurnChanges();
+      const turnChanges = new TurnChanges();
       const boot = new BootCounters(
         undefined,
         { configuration: { ...electorate.configuration, epoch }, from: 0, hasLostStore: false },
         0,
-        flush,
+        turnChanges,
       );
-      return certificatesOf(boot, flush, stored).lastSeqOf(3);
+      return certificatesOf(boot, turnChanges, stored).lastSeqOf(3);
     });
 
     expect(numbers).to.deep.equal([Number.MAX_SAFE_INTEGER, 0]);
@@ -105,9 +105,9 @@ describe('votes: the certificates that a node keeps', () => {
 
   it('are bounded by their bytes, and a flood of large ones displaces none of other members @slow @soak', () => {
     const electorate = new Electorate(4);
-    const flush = new TurnChanges();
-    const boot = new BootCounters(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, flush);
-    const certificates = certificatesOf(boot, flush);
+    const turnChanges = new TurnChanges();
+    const boot = new BootCounters(undefined, { configuration: electorate.configuration, from: 0, hasLostStore: false }, 0, turnChanges);
+    const certificates = certificatesOf(boot, turnChanges);
     const items = Array.from({ length: 1024 }, () => ({ subject: 'x'.repeat(256), payloadDigest: someDigest(1) }));
     const outcome = items.map(() => 0);
     const add = (proposer: number, proposerSeq: number, isLarge: boolean): ProposalId => {
@@ -130,10 +130,10 @@ describe('votes: the certificates that a node keeps', () => {
 
   it('are not crowded out by approved changes of past epochs, which former members can make up', () => {
     const electorate = new Electorate(4);
-    const flush = new TurnChanges();
+    const turnChanges = new TurnChanges();
     const later = new Electorate(4, { epoch: 1 });
-    const boot = new BootCounters(undefined, { configuration: later.configuration, from: 0, hasLostStore: false }, 0, flush);
-    const certificates = certificatesOf(boot, flush);
+    const boot = new BootCounters(undefined, { configuration: later.configuration, from: 0, hasLostStore: false }, 0, turnChanges);
+    const certificates = certificatesOf(boot, turnChanges);
     const madeUp = electorate.certificate({ proposal: electorate.proposal({ kind: 'membership', proposer: 3 }) });
     const honest = later.certificate();
 
@@ -187,14 +187,14 @@ describe('votes: a certificate that a liar sends after a record of its vote', ()
 describe('votes: the certificates of a node', () => {
   const electorate = new Electorate(4);
   const shelfIn = (epoch: number, stored: readonly Uint8Array[] = []) => {
-    const flush = new TurnChanges();
+    const turnChanges = new TurnChanges();
     const boot = new BootCounters(
       undefined,
       { configuration: { ...electorate.configuration, epoch }, from: 0, hasLostStore: false },
       0,
-      flush,
+      turnChanges,
     );
-    return certificatesOf(boot, flush, stored);
+    return certificatesOf(boot, turnChanges, stored);
   };
 
   it('are in the order of their numbers after a restart', () => {

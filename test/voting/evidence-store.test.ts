@@ -46,7 +46,7 @@ describe('votes: the book of evidence', () => {
   const reversed = { ...configuration, epoch: 1, members: configuration.members.toReversed() };
 
   function bookWith(stored: readonly KeptAccusation[]) {
-    const flush = new TurnChanges();
+    const turnChanges = new TurnChanges();
     const logs: unknown[] = [];
     const logger = { ...silentLogger, warn: (fields: unknown) => void logs.push(fields) };
     const book = new EvidenceStore(stored, {
@@ -55,18 +55,18 @@ describe('votes: the book of evidence', () => {
       logger,
       turnChanges,
     });
-    return { book, flush, logs };
+    return { book, turnChanges, logs };
   }
 
   it('numbers, stores and logs each lie once, and counts every one', () => {
-    const { book, flush, logs } = bookWith([]);
+    const { book, turnChanges, logs } = bookWith([]);
     const attestation = { proposal: signed.id, member: 2, outcome: Uint8Array.of(0), signature: first.signature };
     const otherKind: Evidence = { kind: 'double_attestation', proposal: someDigest(1), member: 2, first: attestation, second: attestation };
 
     for (const evidence of [lie(2, 1), lie(2, 1), lie(2, 2), lie(3, 1), otherKind]) book.add(evidence);
 
     expect([book.noticed, logs.length, book.all().map(({ number }) => number)]).to.deep.equal([5, 4, [0, 1, 2, 3]]);
-    expect(flush.take().changes).to.deep.equal(book.all().map(evidenceChange));
+    expect(turnChanges.take().changes).to.deep.equal(book.all().map(evidenceChange));
   });
 
   it("keeps a node's first 32 lies over all epochs, in whichever place the node was", () => {
@@ -84,12 +84,12 @@ describe('votes: the book of evidence', () => {
 
   it('deletes the oldest of 4,096', () => {
     const stored = Array.from({ length: 4095 }, (_, number) => ({ epoch: 7, number, evidence: lie(0, 0) }));
-    const { book, flush } = bookWith(stored);
+    const { book, turnChanges } = bookWith(stored);
 
     for (const vote of [1, 2]) book.add(lie(1, vote));
 
     expect([book.all().length, book.all()[0]?.number]).to.deep.equal([4096, 1]);
-    expect(flush.take().changes.filter(({ value }) => value === undefined)).to.deep.equal([
+    expect(turnChanges.take().changes.filter(({ value }) => value === undefined)).to.deep.equal([
       { key: Uint8Array.of(101, 0, 0, 0, 0), value: undefined },
     ]);
   });

@@ -89,7 +89,7 @@ describe('votes: the room of open votes', () => {
   function room(members = 4) {
     const configuration = { ...four.configuration, members: Array.from({ length: members }, () => four.configuration.members[0]) };
     const hashes = { sha256: ({ length }: Uint8Array) => nodeHashes.sha256(Buffer.from(`${length}`)) };
-    const flush = new TurnChanges();
+    const turnChanges = new TurnChanges();
     const clock = { monotonicMs: () => 0, unixMs: () => 0 };
     const context = {
       self: 1,
@@ -97,8 +97,8 @@ describe('votes: the room of open votes', () => {
       trust: { hashes, configuration: four.configuration },
       boot: { mayVote: false },
       clock,
-      flush,
-      pace: new AdaptiveTimeouts(),
+      turnChanges,
+      timeouts: new AdaptiveTimeouts(),
     };
     const open = new OpenVotes(context as never);
     const signed = proposalWith();
@@ -114,7 +114,7 @@ describe('votes: the room of open votes', () => {
       return instance;
     };
     const hold = (bytes: number) => open.hold({ length: bytes } as Uint8Array);
-    return { open, flush, begin, hold };
+    return { open, turnChanges, begin, hold };
   }
 
   it('has 256 votes for each proposer, and 4,096 for all', () => {
@@ -169,16 +169,16 @@ describe('votes: the room of open votes', () => {
   });
 
   it('keeps no payload that no open vote needs, and deletes the stored ones with their vote', () => {
-    const { open, flush, begin, hold } = room();
+    const { open, turnChanges, begin, hold } = room();
     const vote = begin([0, 7]);
     hold(7);
     const unneeded = hold(8);
-    flush.take();
+    turnChanges.take();
 
     open.end(vote);
 
     expect([unneeded, hold(7), open.payload(digestOfBytes(Buffer.from('7')))]).to.deep.equal([[], [], undefined]);
-    expect(flush.take().changes).to.deep.equal(forgetInstance(vote.proposal.id, vote.saved, [digestOfBytes(Buffer.from('7'))]));
+    expect(turnChanges.take().changes).to.deep.equal(forgetInstance(vote.proposal.id, vote.saved, [digestOfBytes(Buffer.from('7'))]));
   });
 
   it('gives a payload out from any vote that has it', () => {

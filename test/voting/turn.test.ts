@@ -36,14 +36,14 @@ describe('votes: the pace of a node', () => {
 
 describe("votes: a turn's changes", () => {
   it('are handed out once, in order, with the jobs that wait for them', () => {
-    const flush = new TurnChanges();
+    const turnChanges = new TurnChanges();
     const changes = [1, 2, 3].map((key) => ({ key: Uint8Array.of(key), value: undefined }));
     const job = (): void => {};
 
-    flush.save(...changes);
-    flush.afterSave(job);
+    turnChanges.save(...changes);
+    turnChanges.afterSave(job);
 
-    expect([flush.take(), flush.take()]).to.deep.equal([
+    expect([turnChanges.take(), turnChanges.take()]).to.deep.equal([
       { changes, afterSave: [job] },
       { changes: [], afterSave: [] },
     ]);

@@ -132,12 +132,12 @@ describe('votes: idempotency keys', () => {
       request: id,
       id,
     }));
-    const flush = new TurnChanges();
-    const repeats = new VotesByKey(nodeHashes, stored, flush);
+    const turnChanges = new TurnChanges();
+    const repeats = new VotesByKey(nodeHashes, stored, turnChanges);
 
     for (const key of ['a', 'a', 'b']) repeats.keep(key, ordinaryRequest, id, 0);
 
-    const { changes } = flush.take();
+    const { changes } = turnChanges.take();
     expect([changes.map(({ value }) => value !== undefined), repeats.all().length]).to.deep.equal([[true, false, true], 10_000]);
     expect(changes[1]?.key).to.deep.equal(Uint8Array.of(107, ...new Uint8Array(32)));
   });

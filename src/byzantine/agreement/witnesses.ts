@@ -1,4 +1,4 @@
-import type { BallotBox, BallotVerdict } from '../ballots/ballot-box.ts';
+import type { BallotBox, StepVerdict } from '../ballots/ballot-box.ts';
 import { ignored, rejected, taken } from '../ballots/ballot-box.ts';
 import type { ProposalFacts } from '../ballots/ballot.ts';
 import { faultOf } from '../ballots/tally.ts';
@@ -55,7 +55,7 @@ export class Witnesses implements Candidates {
   }
 
   /** Accepts a new witness from another member if it is valid, and adds its ballots to the box. */
-  offer(from: MemberIndex, witness: Witness): BallotVerdict {
+  offer(from: MemberIndex, witness: Witness): StepVerdict {
     if (this.isValid(witness.value)) return ignored;
     const recognised = this.#box.recognise(witness);
     const fault = faultOf(this.#proposalFacts, this.#voteCrypto, recognised, this.#box.has);

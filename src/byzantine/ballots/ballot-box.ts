@@ -15,11 +15,11 @@ import { Tally } from './tally.ts';
 import type { VoteCrypto, Outcome, Witness } from './witness.ts';
 
 /** The result of handling a message. `rejected` means provably wrong: it counts against the sender. */
-export type BallotVerdict = { readonly type: 'taken' | 'ignored' } | { readonly type: 'rejected'; readonly why: string };
+export type StepVerdict = { readonly type: 'taken' | 'ignored' } | { readonly type: 'rejected'; readonly why: string };
 
-export const taken: BallotVerdict = { type: 'taken' };
-export const ignored: BallotVerdict = { type: 'ignored' };
-export const rejected = (why: string): BallotVerdict => ({ type: 'rejected', why });
+export const taken: StepVerdict = { type: 'taken' };
+export const ignored: StepVerdict = { type: 'ignored' };
+export const rejected = (why: string): StepVerdict => ({ type: 'rejected', why });
 
 /**
  * One voter's ballot or expiry. `second` is a contradicting one, which proves that the voter is Byzantine; then neither
@@ -58,7 +58,7 @@ export class BallotBox {
   }
 
   /** Adds a ballot. A voter's second, different ballot is evidence. The signature is checked last, if `unchecked`. */
-  addBallot(signed: SignedBallot, signature: 'checked' | 'unchecked' = 'unchecked'): BallotVerdict {
+  addBallot(signed: SignedBallot, signature: 'checked' | 'unchecked' = 'unchecked'): StepVerdict {
     const { ballot } = signed;
     if (!isBallotFor(this.#proposalFacts, ballot)) return rejected('malformed ballot');
     const slot = this.#ballots[ballot.voter];
@@ -79,7 +79,7 @@ export class BallotBox {
   }
 
   /** Like `addBallot`, except that an expiry with all items of the earlier one and more replaces it. */
-  addExpiry(signed: SignedExpiry, signature: 'checked' | 'unchecked' = 'unchecked'): BallotVerdict {
+  addExpiry(signed: SignedExpiry, signature: 'checked' | 'unchecked' = 'unchecked'): StepVerdict {
     const { expiry } = signed;
     if (!isExpiryFor(this.#proposalFacts, expiry)) return rejected('malformed expiry');
     const slot = this.#expiries[expiry.voter];

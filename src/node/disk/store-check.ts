@@ -15,7 +15,7 @@ interface StoreCheckParts {
     readonly id: NodeId;
     readonly raft: Pick<Raft, 'configuration' | 'commitIndex'>;
     readonly divergence: Pick<Divergence, 'hasTold'>;
-    readonly links: Pick<HeardPeers, 'isReachable'>;
+    readonly heardPeers: Pick<HeardPeers, 'isReachable'>;
     readonly snapshots: Pick<SnapshotKeeper, 'replaceDamaged'>;
   };
   readonly everyMs: number;
@@ -117,9 +117,9 @@ export class StoreCheck {
    */
   #startAgain(error: Error, goal: LogIndex, looks: number): void {
     const { replica, clock, onFatal } = this.#parts;
-    const { id, raft, links, divergence } = replica;
+    const { id, raft, heardPeers, divergence } = replica;
     const { voters } = raft.configuration;
-    const isHeard = voters.length >= minVoters && voters.every((voter) => links.isReachable(voter, clock.monotonicMs()));
+    const isHeard = voters.length >= minVoters && voters.every((voter) => heardPeers.isReachable(voter, clock.monotonicMs()));
     const areWhole = isHeard && voters.every((voter) => voter === id || divergence.hasTold(voter, goal));
     if (areWhole && looks === 0) return onFatal(error);
     // Another damaged node may wait for the same voter. If both started at once, what only they had would be lost.

@@ -321,7 +321,8 @@ export class CommandPipeline implements Proposer {
     });
     const batch = taken.filter((pending) => !this.#answerExpired(pending) && !this.#refuseGrowth(pending));
     if (leader === id) {
-      for (const pending of batch) this.#proposalQueue.add({ from: id, sent: pending.sent, bytes: pending.bytes, pending, link: undefined });
+      for (const pending of batch)
+        this.#proposalQueue.add({ from: id, sent: pending.sent, bytes: pending.bytes, pending, link: undefined });
     } else if (batch.length > 0) {
       for (const pending of batch) pending.sentMs ??= nowMs;
       outbox.frame(leader, { kind: 'forward', commands: batch.map(({ bytes }) => bytes) });
@@ -336,7 +337,8 @@ export class CommandPipeline implements Proposer {
     const isForeign = ({ isUnchecked, sent, from }: Queued) =>
       isUnchecked === true && isForeignSession(applier.state.sessions, sent.session, from);
     const weigh = (item: Queued) => (isForeign(item) ? 0 : this.#applyBacklog.weigh(item.sent.command));
-    const take = (isWanted: (item: Queued) => boolean) => this.#proposalQueue.take((item) => (mustWait(item) ? 'later' : isWanted(item)), weigh);
+    const take = (isWanted: (item: Queued) => boolean) =>
+      this.#proposalQueue.take((item) => (mustWait(item) ? 'later' : isWanted(item)), weigh);
     while (this.#hasProposals && !this.#isRefused && !this.#applyBacklog.isFull) {
       const taken = this.#refused.length > 0 ? this.#refused : batchOf(applier.state, maxEntryBytes, take);
       if (taken.length === 0) break;

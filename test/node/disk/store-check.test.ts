@@ -28,7 +28,7 @@ function startsWith(voters: number, { away, empty, snapshot, unwritten }: Faults
       id: nodeId('n1'),
       raft: { configuration: configurationOf(ids.slice(0, voters), ids.slice(voters)), commitIndex: 8 },
       divergence: { hasTold: (node, index) => node !== 'n1' && index <= (node === empty ? 7 : 8) },
-      links: { isReachable: (node) => node !== away },
+      heardPeers: { isReachable: (node) => node !== away },
     },
     everyMs: 1000,
     clock: { monotonicMs: () => 0, unixMs: () => 0 },
