@@ -1,10 +1,11 @@
 import { randomFillSync } from 'node:crypto';
 import { hostname } from 'node:os';
 import { promiseHooks } from 'node:v8';
+// It must come before `ws`.
+import { takeBackRequire } from './link/lent-require.ts';
 import { type ClientOptions, WebSocket } from 'ws';
 import type { Timers } from '../core/time.ts';
 import type { StreamSocket } from '../wire/stream.ts';
-import { takeBackRequire } from './link/lent-require.ts';
 import { type HttpAnswer, type HttpInit, secureFetch } from './link/secure-fetch.ts';
 import { realTime } from './real-time.ts';
 import type { ClientTls } from './types.ts';
