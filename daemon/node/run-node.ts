@@ -3,6 +3,7 @@ import type { Server } from 'node:http';
 import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { ApiOptions } from '../../src/api/server.ts';
+import { assert } from '../../src/core/assert.ts';
 import { codeOf, messageOf } from '../../src/core/errors.ts';
 import { isLoopback } from '../../src/core/hosts.ts';
 import {
@@ -113,7 +114,6 @@ export async function runNode(
       onLeft: (why) => end.stop(why),
       onPromotion: succession.take,
     });
-    await noteClientPort(dataDir, settings, api.port).catch(() => {});
     logger.info(addressesOf(settings, api.port), 'ready');
     const stopFaults = devFaults ? followFaults((links) => chaos.partition(links), join(dataDir, faultsFile), logger) : () => {};
     if (joining !== undefined && !isNew) await findMembers(node, joining.url, ask, context.interrupt, logger);
@@ -149,10 +149,12 @@ const followMembers = (parts: AnnouncerParts & RepairParts, signal: AbortSignal)
   ]);
 
 /** Tells `--data-dir` how to reach this node. A node whose disk is full must still start without that. */
-async function noteClientPort(dataDir: string, settings: NodeSettings, port: number): Promise<void> {
+async function noteClientPort(dataDir: string, settings: NodeSettings, server: Server): Promise<void> {
+  const address = server.address();
+  assert(typeof address === 'object' && address !== null, 'the client port is open');
   const ca = (await readTls(dataDir, settings))?.authority?.cert;
   await (ca === undefined ? rm(join(dataDir, trustFile), { force: true }) : writeDurably(join(dataDir, trustFile), ca));
-  await writeDurably(join(dataDir, urlFile), `${localUrl(settings, port)}\n`);
+  await writeDurably(join(dataDir, urlFile), `${localUrl(settings, address.port)}\n`);
 }
 
 function checkLocal({ peerHost }: NodeSettings): void {
@@ -226,7 +228,7 @@ async function serveClients(
   {
     dataDir,
     ...parts
-  }: Pick<RunOptions, 'dataDir'> & Pick<ApiOptions, 'starting' | 'logger' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion'>,
+  }: Pick<RunOptions, 'dataDir' | 'starting'> & Pick<ApiOptions, 'logger' | 'diagnostics' | 'crashes' | 'chaos' | 'onLeft' | 'onPromotion'>,
 ): ReturnType<typeof startApi> {
   const { httpHost, httpPort, httpAllowedOrigins, asksTokens, isOpen, hasOpenMetrics, isOperatorAdmin, isToy } = settings;
   // A node on a public address always requires its operator token.
@@ -239,6 +241,8 @@ async function serveClients(
   if (isOperatorAdmin) parts.logger.warn({}, 'operator.token is an administrator: restart without operator-admin once you have a token');
   const where = { host: httpHost, port: httpPort, tls };
   const access = { asksTokens, isOpen, operatorToken: token, hasOpenMetrics, isOperatorAdmin };
+  // Before the node is ready, because a script may use `--data-dir` at that moment.
+  await noteClientPort(dataDir, settings, parts.starting).catch(() => {});
   const api = await startApi(node.service, { ...where, ...names, ...parts, ...access }).catch((error: unknown) => {
     throw cannotListen(error, settings);
   });
