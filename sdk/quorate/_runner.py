@@ -24,7 +24,7 @@ _Report = tuple[str, dict[str, Any]]
 _QUICK = 0.05
 # After a replay in vain, other tasks get this multiple of its time, but no more than the limit in seconds.
 _REPLAY_PAUSE, _MAX_REPLAY_PAUSE = 20, 2.0
-# A worker whose slots are empty for so long has no other tasks.
+# A worker whose slots are empty for so long, and for longer than the replay took, has no other tasks.
 _IDLE = 0.02
 
 
@@ -218,10 +218,13 @@ class _Runner:
         A woken task keeps its turn, so it overtakes its pending children. It would be replayed after each of them.
         """
         freed = _now()
-        end = freed + min(_REPLAY_PAUSE * (freed - attempt.since), _MAX_REPLAY_PAUSE)
+        replay = freed - attempt.since
+        end = freed + min(_REPLAY_PAUSE * replay, _MAX_REPLAY_PAUSE)
+        # The link and the node that slow down a claim have slowed down the replay too.
+        idle = max(_IDLE, replay)
         self._free_slot(attempt)
         self._fill_slots()
-        while self.may_begin and _now() < end and (self._slots or _now() < self._last_freed + _IDLE):
+        while self.may_begin and _now() < end and (self._slots or _now() < self._last_freed + idle):
             if attempt.ctx._is_due() and not attempt.ctx._renew(self._nodes):
                 return
             time.sleep(_IDLE / 4)

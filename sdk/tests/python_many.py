@@ -5,6 +5,7 @@ import contextvars
 import json
 import sys
 import threading
+import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Callable, Optional, Union
@@ -149,6 +150,8 @@ def test_a_worker_and_a_client_do_without_the_lists_at_a_node_of_the_last_releas
 
 def test_a_planner_is_not_replayed_after_each_of_its_children() -> None:
     worker, runs = Worker(name="planner", token=token("work", "submit").token), []
+    # A distant node.
+    requests_of(worker, lambda path, body: time.sleep(0.05))
     # Too slow to be prefetched in numbers.
     worker.on("planned")(lambda task, ctx: ctx.sleep(0.03) and task.payload)
 
