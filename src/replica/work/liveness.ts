@@ -242,8 +242,16 @@ export class Liveness {
     if (state === 'up' && seen?.cutMs !== undefined)
       return { noticedBy: this.#self, measure: 'socket_closed', silenceMs, boundMs: 0, patience, atMs: seen.cutMs };
     const boundMs = suspectAfterMs(ttlMs) * patience;
-    if (state !== 'up' || (silenceMs ?? this.#health.listenedMs(nowMs) - this.#unheardSinceMs) <= boundMs) return undefined;
+    if (state !== 'up' || this.#unheardMs(seen, nowMs) <= boundMs) return undefined;
     return { noticedBy: this.#self, measure: 'silence', silenceMs, boundMs, patience, atMs: nowMs };
+  }
+
+  /**
+   * True if the agent has missed a heartbeat. Unlike a suspicion, this doesn't depend on the node's patience, so only a
+   * sign of life ends it.
+   */
+  hasMissedHeartbeat({ id, generation, ttlMs }: Agent, nowMs: number): boolean {
+    return this.#unheardMs(this.#seenOf(id, generation), nowMs) > suspectAfterMs(ttlMs);
   }
 
   /**
@@ -258,6 +266,10 @@ export class Liveness {
   #seenOf(agent: AgentId, generation: number): Seen | undefined {
     const seen = this.#seen.get(agent);
     return seen?.generation === generation ? seen : undefined;
+  }
+
+  #unheardMs(seen: Seen | undefined, nowMs: number): number {
+    return this.#silenceMs(seen, nowMs) ?? this.#health.listenedMs(nowMs) - this.#unheardSinceMs;
   }
 
   #silenceMs(since: Seen | Wait | undefined, nowMs: number): number | undefined {

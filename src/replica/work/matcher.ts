@@ -51,7 +51,7 @@ const maxLookups = 2 ** 18;
 export class Matcher {
   readonly #memory: SchedulerMemory;
   readonly #reportedClaims: ReportedClaims;
-  readonly #liveness: Pick<Liveness, 'evidence'>;
+  readonly #liveness: Pick<Liveness, 'hasMissedHeartbeat'>;
   /** Proposed assignments that are not applied yet. */
   readonly #inFlight = new Map<TaskId, AgentId>();
   readonly #window = new DeliveryWindow();
@@ -62,7 +62,7 @@ export class Matcher {
   #asked: AskedClaim[] = [];
   #search: Search = 'due';
 
-  constructor(links: Pick<HeardPeers, 'isReachable'>, memory: SchedulerMemory, liveness: Pick<Liveness, 'evidence'>) {
+  constructor(links: Pick<HeardPeers, 'isReachable'>, memory: SchedulerMemory, liveness: Pick<Liveness, 'hasMissedHeartbeat'>) {
     this.#liveness = liveness;
     this.#memory = memory;
     this.#reportedClaims = new ReportedClaims(links);
@@ -187,11 +187,11 @@ export class Matcher {
     this.#assign(state, { pending, get: (id) => coming.get(id) }, latestTs, nowMs, propose);
   }
 
-  /** Finds the patient agents that are suspect. Unlike other agents, they may stay up, with their claims open. */
+  /** Finds the patient agents that are silent. Unlike other agents, they may stay up, with their claims open. */
   #silenceTest({ registry }: ClusterState, nowMs: number): (id: AgentId) => boolean {
     return (id) => {
       const agent = registry.get(id);
-      return agent?.holdMs !== undefined && this.#liveness.evidence(agent, nowMs)?.measure === 'silence';
+      return agent?.holdMs !== undefined && this.#liveness.hasMissedHeartbeat(agent, nowMs);
     };
   }
 

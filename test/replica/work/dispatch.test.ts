@@ -146,6 +146,31 @@ describe('node: what the leader proposes of agents', () => {
     expect(resumed).to.deep.equal([]);
     expect(maintain(11 * ttlMs)).to.deep.equal([]);
   });
+
+  it('gives a silent patient agent no task until it is heard, also if the leader has become slow meanwhile', () => {
+    const log = new Log();
+    log.must(registration({ ttlMs, holdMs: 60_000 }));
+    const liveness = new Liveness(nodeId('n1'), 0);
+    const dispatch = new Dispatch(dispatchParts({ liveness }));
+    dispatch.begin(log.state, 0);
+    const claim = { kind: 'claim', agent: a1, generation: 1, slots: 1, types: undefined, waitMs: 30_000, applied: log.index } as const;
+    dispatch.answer(claim, nodeId('n1'), 1, log.state, 0, () => {});
+    const silenceMs = 1500;
+    for (let nowMs = tickMs; nowMs <= silenceMs; nowMs += tickMs) liveness.listen(nowMs);
+    liveness.onLoopDelay(1000);
+    log.must(submission());
+    const proposed = (): readonly string[] => {
+      const ops: string[] = [];
+      dispatch.onRefilled();
+      dispatch.schedule(log.state, log.ts, silenceMs, ({ op }) => log.index + ops.push(op));
+      return ops;
+    };
+
+    const whileSilent = proposed();
+    liveness.beat(a1, 1, { atMs: silenceMs });
+
+    expect([whileSilent, proposed()]).to.deep.equal([[], ['AssignTasks']]);
+  });
 });
 
 describe("node: the leader's need to schedule", () => {
