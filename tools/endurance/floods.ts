@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { createClient } from '../../src/client/index.ts';
 import { Loops } from '../../daemon/bench/loops.ts';
 import { Writers } from '../../daemon/bench/writers.ts';
+import { median } from '../../daemon/cli/median.ts';
 import { readGenesis } from '../../daemon/node/genesis.ts';
 import { floods, realFloods } from '../../sim/attacks/floods.ts';
 import { messageOf } from '../../src/core/errors.ts';
@@ -23,8 +24,8 @@ const maxPauseMs = 200;
 const recoveryMs = 10_000;
 /** The least rates, beside those before the flood. */
 const least = { during: 0.5, after: 0.9 };
-/** The same for votes. They have one caller, whose rate shows only a stall. */
-const leastVotes = 0.2;
+/** The same for votes, during a flood and after it. They have one caller, whose rate varies more. */
+const leastVotes = 0.5;
 const flooder = fileURLToPath(new URL('../../test/support/attacks/flooder.js', import.meta.url));
 const [seconds = '10', ...only] = process.argv.slice(2);
 const phaseMs = Number(seconds) * 1000;
@@ -163,8 +164,8 @@ try {
   const misses: string[] = [];
   const calm = [await measure(phaseMs)];
   for (const name of names) {
-    // The speed of a virtual machine drifts by over a tenth, so the slowest of the last three calm phases counts.
-    const usual = (what: keyof Measured): number => Math.min(...calm.slice(-3).map((each) => each[what]));
+    // The speed of a virtual machine drifts by over a tenth, so the median of the last three calm phases counts.
+    const usual = (what: keyof Measured): number => median(calm.slice(-3).map((each) => each[what]));
     const verdict = await judge(name, { writes: usual('writes'), votes: usual('votes') });
     misses.push(...verdict.misses);
     calm.push(verdict.after);
