@@ -12,12 +12,16 @@ import { judged } from '../../test/support/judged-build.ts';
 import { post, until } from '../../test/support/polling.ts';
 import { ProcessCluster } from '../../test/support/processes/process-cluster.ts';
 import { isAlive } from '../../test/support/processes/is-alive.ts';
+import { gaugeMachine, type MachineReading } from './machine-gauge.ts';
 import { askProbe } from './probing.ts';
 
 // Runs seven real nodes of which two flood the others, F of them, and prints what the honest ones still do:
 // `npm run test:floods -- [SECONDS] [FLOOD…]`. The load is writes and votes. It is measured for SECONDS before each
 // flood, during it, and from 10 s after its end. Each flood is judged alone. A FLOOD is a part of the name of a flood
 // to run, and BUILT names another built checkout for the nodes. It needs Linux.
+//
+// The cores of a virtual machine change their speed by a third within seconds. So each rate is divided by the speed of
+// its phase, and the table shows both. If the host has withheld the cores, the flood gets no verdict.
 
 const honest = [1, 2, 3, 4, 5];
 const maxPauseMs = 200;
@@ -26,6 +30,7 @@ const recoveryMs = 10_000;
 const least = { during: 0.5, after: 0.9 };
 /** The same for votes, during a flood and after it. They have one caller, whose rate varies more. */
 const leastVotes = 0.5;
+const maxStolen = 0.05;
 const flooder = fileURLToPath(new URL('../../test/support/attacks/flooder.js', import.meta.url));
 const [seconds = '10', ...only] = process.argv.slice(2);
 const phaseMs = Number(seconds) * 1000;
@@ -81,7 +86,7 @@ async function vote(node: number): Promise<void> {
   decided++;
 }
 
-interface Measured {
+interface Measured extends MachineReading {
   /** A second. */
   readonly writes: number;
   readonly votes: number;
@@ -96,12 +101,13 @@ async function measure(ms: number): Promise<Measured> {
   const writesBefore = load.acknowledged;
   const decidedBefore = decided;
   const sinceMs = performance.now();
-  await new Promise((resolve) => setTimeout(resolve, ms));
+  const machine = await gaugeMachine(ms);
   const perSecond = 1000 / (performance.now() - sinceMs);
   const writes = (load.acknowledged - writesBefore) * perSecond;
   const votes = (decided - decidedBefore) * perSecond;
   const spent = (await cpu()).map((now, node) => now - (used[node] ?? 0));
   return {
+    ...machine,
     writes,
     votes,
     cpu: Math.round(100 * Math.max(...spent) * perSecond),
@@ -117,17 +123,25 @@ async function end(code: number): Promise<never> {
 }
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => void end(1));
 
-/** Runs a flood, and prints its row. Returns what it has missed, and the measurement after it. */
-async function judge(
-  name: string,
-  before: Pick<Measured, 'writes' | 'votes'>,
-): Promise<{ readonly misses: readonly string[]; readonly after: Measured }> {
+/** The last calm phases that the host has left alone, which are the measure of the next flood. */
+const calm: Measured[] = [];
+
+function keepIfCalm(phase: Measured): void {
+  if (phase.stolen <= maxStolen) calm.push(phase);
+  if (calm.length > 3) calm.shift();
+}
+
+const usual = (of: (phase: Measured) => number): number => median(calm.map(of));
+
+/** Runs a flood, and prints its row. Returns what it has missed. */
+async function judge(name: string): Promise<readonly string[]> {
   for (const attacker of attackers) attacker.send(name);
   const during = await measure(phaseMs);
   for (const attacker of attackers) attacker.send('');
   const recovery = await measure(recoveryMs);
   const after = await measure(phaseMs);
-  const ratioIn = (phase: Measured, what: 'writes' | 'votes'): number => phase[what] / before[what];
+  const ratioIn = (phase: Measured, what: 'writes' | 'votes'): number =>
+    phase[what] / phase.speed / usual((before) => before[what] / before.speed);
   const writes = [
     { what: 'writes during it', ratio: ratioIn(during, 'writes'), limit: least.during },
     { what: 'writes after it', ratio: ratioIn(after, 'writes'), limit: least.after },
@@ -139,13 +153,18 @@ async function judge(
   const pauseMs = Math.max(during.pause, recovery.pause, after.pause);
   const memory = Math.round(Math.max(...(await scrape('process_resident_memory_bytes'))) / 2 ** 20);
   const cells = (ratios: typeof writes): string[] => ratios.map(({ ratio }) => ratio.toFixed(2));
-  const rates = [Math.round(before.writes), ...cells(writes), before.votes.toFixed(1), ...cells(votes)];
-  print(name, ...rates, during.cpu, pauseMs, memory);
+  const writeCells = [Math.round(usual((before) => before.writes)), ...cells(writes)];
+  const voteCells = [usual((before) => before.votes).toFixed(1), ...cells(votes)];
+  const speeds = [during, after].map(({ speed }) => (speed / usual((before) => before.speed)).toFixed(2));
+  print(name, ...writeCells, ...voteCells, speeds.join(' '), during.cpu, pauseMs, memory);
+  keepIfCalm(after);
+  const stolen = Math.max(during.stolen, after.stolen);
+  if (stolen > maxStolen) return [`${name}: no verdict, because the machine's host took ${Math.round(100 * stolen)} % of its time`];
   // Without a rate before the flood, the ratio is no finite number.
   const low = [...writes, ...votes].filter(({ ratio, limit }) => !Number.isFinite(ratio) || ratio < limit);
   const misses = low.map(({ what, ratio, limit }) => `${name}: ${what} were ${ratio.toFixed(2)} of those before; the limit is ${limit}`);
   if (pauseMs > maxPauseMs) misses.push(`${name}: a node paused for ${pauseMs} ms; the limit is ${maxPauseMs} ms`);
-  return { misses, after };
+  return misses;
 }
 
 let isEndured = false;
@@ -160,16 +179,11 @@ try {
   );
   loops.add(loops.repeat(0, () => vote(1 + (decided % honest.length))));
   await measure(10_000);
-  print('flood', 'writes/s', 'during', 'after', 'votes/s', 'during', 'after', 'CPU %', 'pause ms', 'MiB');
+  print('flood', 'writes/s', 'during', 'after', 'votes/s', 'during', 'after', 'speeds', 'CPU %', 'pause ms', 'MiB');
   const misses: string[] = [];
-  const calm = [await measure(phaseMs)];
-  for (const name of names) {
-    // The speed of a virtual machine drifts by over a tenth, so the median of the last three calm phases counts.
-    const usual = (what: keyof Measured): number => median(calm.slice(-3).map((each) => each[what]));
-    const verdict = await judge(name, { writes: usual('writes'), votes: usual('votes') });
-    misses.push(...verdict.misses);
-    calm.push(verdict.after);
-  }
+  for (let i = 0; i < 2; i++) keepIfCalm(await measure(phaseMs));
+  if (calm.length === 0) throw new Error("the machine's host takes too much of its time for a measurement");
+  for (const name of names) misses.push(...(await judge(name)));
   await loops.stop();
   for (const client of clients) client.close();
   for (const miss of misses) process.stdout.write(`MISSED ${miss}\n`);
