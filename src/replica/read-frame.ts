@@ -1,5 +1,6 @@
 import type { NodeId } from '../core/ids.ts';
 import { priceOfCertificate, prices } from '../intake/budgets.ts';
+import { priceOfQuestion } from '../wire/frame-price.ts';
 import { decodeFrame, type Frame } from '../wire/frames.ts';
 import type { Context } from './context.ts';
 
@@ -33,7 +34,7 @@ function priceOfItems(frame: Frame): number {
   if (frame.kind === 'raft') return prices.item * Math.max(0, frame.messages.length - 1) + priceOfEpochs(frame);
   if (frame.kind === 'heads') return prices.signature * frame.heads.length;
   if (frame.kind !== 'ask') return 0;
-  return frame.questions.reduce((sum, { question }) => sum + (question.kind === 'transfer' ? prices.transfer : prices.item), 0);
+  return frame.questions.reduce((sum, { question }) => sum + priceOfQuestion(question), 0);
 }
 
 /**

@@ -2,6 +2,7 @@ import { priceOf, prices } from '../intake/budgets.ts';
 import { gossipHeadBytes, isGossipFrame, isGossipQuestion } from './gossip.ts';
 import { weighFrame } from './pack.ts';
 import { isPartitionFrame } from './partition.ts';
+import type { Question } from './questions.ts';
 
 /**
  * The price of a frame that is not for Raft or votes. Its values are counted first, because each may be a single
@@ -12,3 +13,6 @@ export function priceOfUrgent(frame: Uint8Array): number {
   const question = isGossipQuestion(frame) ? prices.gossipQuestion : 0;
   return price + question + prices.value * weighFrame(frame, isGossipFrame(frame) ? gossipHeadBytes : 1);
 }
+
+/** What a leader charges for a question, without its bytes. The asking node paces itself by the same price. */
+export const priceOfQuestion = ({ kind }: Question): number => (kind === 'transfer' ? prices.transfer : prices.item);

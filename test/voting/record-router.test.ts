@@ -161,6 +161,24 @@ describe('votes: the price of a record', () => {
       0.001,
     );
   });
+
+  it("is higher still once its sender's room for records of unknown votes is full", () => {
+    const member = new LoneMember();
+    const want = (n: number): FrameRecord => {
+      const unknown = digestOfBytes(Uint8Array.of(n >> 8, n));
+      return { type: 'want', proposal: unknown, value: unknown };
+    };
+    const priceOfWant = (n: number): number => {
+      member.charged = 0;
+      member.say(2, want(n));
+      return member.charged;
+    };
+
+    const first = priceOfWant(0);
+    for (let n = 1; n < 2048; n++) priceOfWant(n);
+
+    expect(priceOfWant(2048) - first).to.be.closeTo(prices.surplusRecord, 1);
+  });
 });
 
 describe('votes: the exchange of policies', () => {

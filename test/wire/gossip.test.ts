@@ -5,10 +5,12 @@ import { isOfHeader, type Update } from '../../src/gossip/batch.ts';
 import { bootOf, counterOf } from '../../src/gossip/dot.ts';
 import { gossipLimits } from '../../src/gossip/limits.ts';
 import type { GossipMessage } from '../../src/gossip/messages.ts';
+import { Budgets } from '../../src/intake/budgets.ts';
 import { signingKey, verifySignature } from '../../src/crypto/node.ts';
 import { createSealer } from '../../src/wire/gossip-batch.ts';
 import { isVoteFrame } from '../../src/voting/vote-links.ts';
 import { decodeGossip, encodeBatchFrame, encodeGossip, isGossipFrame } from '../../src/wire/gossip.ts';
+import { priceOfUrgent } from '../../src/wire/frame-price.ts';
 import { encodeFrame } from '../../src/wire/frames.ts';
 
 const cluster = 7;
@@ -94,6 +96,15 @@ describe('wire: gossip', () => {
       isOfHeader(sealer.open(sealer.seal(header, [{ ...update, ...change }])) ?? [], header);
 
     expect([{}, { vector: [dot, dot] }, { stamp: 2 ** 53 }].map(isTaken)).to.deep.equal([true, false, false]);
+  });
+
+  it('lets a member ask some hundred questions a second, and no thousand', () => {
+    const budgets = new Budgets<string>({ monotonicMs: () => 0 });
+    const question = encodeGossip(cluster, { type: 'need', have: [] });
+
+    const taken = Array.from({ length: 1000 }).filter(() => budgets.receive('liar', priceOfUrgent(question)));
+
+    expect(taken.length).to.be.within(200, 500);
   });
 
   it('reads back a batch as it was, and its signature is good', async () => {

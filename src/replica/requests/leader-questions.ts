@@ -9,6 +9,7 @@ import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import { members } from '../../raft/configuration.ts';
 import type { Agent } from '../../registry/agent.ts';
 import type { ClusterState } from '../../state/state.ts';
+import { priceOfQuestion } from '../../wire/frame-price.ts';
 import { type Question, type QuestionOf, type Reply, weightOfQuestion } from '../../wire/questions.ts';
 import type { Context } from '../context.ts';
 import { inFrames } from '../outbox.ts';
@@ -145,7 +146,8 @@ export class LeaderQuestions implements LeaderPort {
 
   /** Sends the leader the questions that are new or have to be repeated, as many as it has time for. */
   flush(leader: NodeId, nowMs: number): void {
-    const hasTime = ({ bytes }: Open): boolean => this.#asked.serve(leader, prices.item + bytes.length / bytesPerPrice, () => {});
+    const hasTime = ({ question, bytes }: Open): boolean =>
+      this.#asked.serve(leader, priceOfQuestion(question) + bytes.length / bytesPerPrice, () => {});
     const taken = this.takeUnsent(nowMs, hasTime);
     for (const open of taken) open.sentTo = leader;
     for (const questions of inFrames(taken, ({ bytes }) => bytes.length)) this.#context.outbox.frame(leader, { kind: 'ask', questions });

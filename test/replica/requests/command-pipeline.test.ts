@@ -582,6 +582,17 @@ describe('replica: the way of commands into the log', () => {
     ).to.equal(5000);
   });
 
+  it('a leader reads about twice the openings that a node may have, and no more', () => {
+    const node = Node.opened();
+    let read = 0;
+
+    node.budgets.serve(other, 0, () => {
+      while (!node.budgets.isOverdrawn) node.pipeline.takeForwarded(other, opening(`${read++}`));
+    });
+
+    expect(read).to.be.within(2000, 2500);
+  });
+
   it('a new leader charges nothing for sessions whose opening it has yet to apply', () => {
     const node = Node.opened();
     node.isServing = false;

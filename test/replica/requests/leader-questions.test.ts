@@ -110,6 +110,20 @@ describe('node: questions to the leader @slow', () => {
     expect(asked.size).to.equal(16_001);
   });
 
+  it("a liar's requests for another leader spend its budget, and those of an honest node's clients don't", () => {
+    const frames: Uint8Array[] = [];
+    const questions = new LeaderQuestions(contextOf({ send: (_to, frame) => frames.push(frame) }), 1);
+    const leader = contextOf();
+    for (let i = 0; i < 1000; i++) questions.ask({ kind: 'transfer', from: n1, to: n2 }, () => {});
+    questions.flush(n2, 0);
+    const hasBudgetAfter = (sent: readonly Uint8Array[]): boolean => {
+      for (const frame of sent) leader.budgets.serve(n1, priceOf(frame), () => readFrame(leader, n1, frame));
+      return leader.budgets.admits(n1);
+    };
+
+    expect([hasBudgetAfter(frames), hasBudgetAfter([...frames, ...frames])]).to.deep.equal([true, false]);
+  });
+
   it('nor can it with the heartbeats of an agent that holds many tasks', () => {
     const log = new Log();
     const frames: Uint8Array[] = [];
