@@ -335,9 +335,11 @@ export class Gossip {
       this.#missed(from, batch.header, now);
       return this.refusals.ignore('ahead');
     }
+    this.#budgets.serve(origin, prices.signedUpdate * count, () => {});
     const before = this.#store.concurrentMerges;
     const verdict = this.#apply(from, batch.header, updates, now);
-    this.#budgets.serve(origin, prices.signedUpdate * count + prices.concurrentUpdate * (this.#store.concurrentMerges - before), () => {});
+    // A liar can make an honest origin's values concurrent with its own.
+    this.#chores.charge(prices.concurrentUpdate * (this.#store.concurrentMerges - before));
     return verdict;
   }
 

@@ -25,8 +25,8 @@ export const prices = {
   malformedKibibyte: 60,
   /** A record whose vote is unknown: to measure and keep it. */
   earlyRecord: 20,
-  /** The same record if its sender's room for such records is full, in addition. */
-  surplusRecord: 100,
+  /** Such a record, or the opening of a session, for which its sender has no room left, in addition. */
+  surplus: 100,
   /** A request for another leader, which honest members send only for a person or before they stop. */
   transfer: 2000,
   /** An agent that was heard: to note it and tell the others. */
@@ -37,7 +37,7 @@ export const prices = {
   /** Each task that an agent holds, to find the cancelled ones for its heartbeat. */
   heldTask: 0.03,
   /** A forwarded command that opens a session, also if it has to wait. */
-  opening: 60,
+  opening: 25,
   /** A command that can have no effect, but is written to all disks. */
   idleCommand: 5000,
   signature: 62,
@@ -50,7 +50,7 @@ export const prices = {
   /** A value that its writer has signed: to merge it, to act on it, and to pass it on. */
   signedUpdate: 14,
   /** The same value if it is concurrent with that of another writer, in addition. */
-  concurrentUpdate: 80,
+  concurrentUpdate: 200,
   /** Each key here, to find those that a peer and this node don't have alike. */
   key: 0.4,
   /** Each node in the version vector of such a value. */

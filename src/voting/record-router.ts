@@ -220,7 +220,7 @@ export class RecordRouter {
     const bytes = certificates.bytesOf(id);
     if (bytes === undefined) {
       const isKept = early.add(from, id, record, clock.monotonicMs());
-      return budgets.charge(prices.earlyRecord + (isKept ? 0 : prices.surplusRecord));
+      return budgets.charge(prices.earlyRecord + (isKept ? 0 : prices.surplus));
     }
     // For a member that is slightly behind, everything it needs is in flight; one that asks again has missed it. A
     // member that decided because of others' statements asks only for a witness.

@@ -446,10 +446,10 @@ describe('gossip: the payer', () => {
     expect(billOf((circle) => offer(circle, dot(n3, 2), seen(n4), 2))).to.deep.equal({ origin, sender: prices.signature + 2 * prices.dot });
   });
 
-  it('is the origin for the merge of a value that is concurrent with another', () => {
-    const { origin } = billOf((circle) => [offer(circle, dot(n2, 1), [], 1), offer(circle, dot(n3, 1), [], 1)]);
+  it("is the sender for the merge of concurrent values, by which a liar could spend an honest origin's budget", () => {
+    const bill = billOf((circle) => [offer(circle, dot(n2, 1), [], 1), offer(circle, dot(n3, 1), [], 1)]);
 
-    expect(origin).to.equal(2 * prices.signedUpdate + prices.concurrentUpdate);
+    expect(bill).to.deep.equal({ origin: 2 * prices.signedUpdate, sender: 2 * prices.signature + prices.concurrentUpdate });
   });
 
   it('is the sender alone for a batch that is ahead', () => {

@@ -177,7 +177,7 @@ describe('votes: the price of a record', () => {
     const first = priceOfWant(0);
     for (let n = 1; n < 2048; n++) priceOfWant(n);
 
-    expect(priceOfWant(2048) - first).to.be.closeTo(prices.surplusRecord, 1);
+    expect(priceOfWant(2048) - first).to.be.closeTo(prices.surplus, 1);
   });
 });
 

@@ -3,7 +3,8 @@ import { empty, type Sizes } from '../../core/collections.ts';
 import { type Answer, failure } from '../../core/errors.ts';
 import type { LogIndex, NodeId } from '../../core/ids.ts';
 import { TransientMap } from '../../core/transient-map.ts';
-import { Budgets, prices } from '../../intake/budgets.ts';
+import { TokenBucket } from '../../core/token-bucket.ts';
+import { prices } from '../../intake/budgets.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
 import { SharedCapacity } from '../../intake/shared-capacity.ts';
 import { registrationLength } from '../../registry/agent.ts';
@@ -42,10 +43,10 @@ interface OpenSession {
 const defaultPending = 32_768;
 const maxPendingBytes = 128 * 1024 * 1024;
 /**
- * Sessions that each node may open in a second. Beyond 10,000, each new one ends the least recently used, so that one
- * node could end those of all others.
+ * Sessions that each node may open: a little more than an honest node lets its clients open. Beyond 10,000, each new
+ * one ends the least recently used, so that one node could end those of all others.
  */
-const maxOpened = 1000;
+const openingLimits = { burst: 2500, perSecond: 200 };
 /** The size of each command of a batch, besides its text. */
 const batchedBytes = 128;
 
@@ -74,7 +75,7 @@ export class CommandPipeline implements Proposer {
   readonly #proposalQueue: FairQueue<NodeId, Queued>;
   /** The leader's own commands in that queue, as JSON. */
   readonly #queuedOwnCommands = new Set<string>();
-  readonly #openings: Budgets<NodeId>;
+  readonly #openings = new Map<NodeId, TokenBucket>();
   readonly #decodeBudget: DecodeBudget;
   #isRefused = false;
   /** The batch that Raft has refused. It comes before the queue. */
@@ -95,7 +96,6 @@ export class CommandPipeline implements Proposer {
     this.#capacity = new SharedCapacity(maxPending, maxPendingBytes);
     this.#unsent = new FairQueue(maxPending, maxPendingBytes);
     this.#proposalQueue = new FairQueue(4 * maxPending, 2 * maxPendingBytes);
-    this.#openings = new Budgets(context.clock, maxOpened);
     this.#decodeBudget = new DecodeBudget(context.clock);
     this.#applyBacklog = new ApplyBacklog(context);
     this.#window = new CongestionWindow(context.clock, context.electionTimeoutMs);
@@ -239,9 +239,7 @@ export class CommandPipeline implements Proposer {
     if (sent.op === 'JoinMember' && !leader.isServing) return false;
     // Honest nodes refuse these themselves, and the first half of the reserve is for those on their way.
     if (this.#context.room.ofCluster === shortageLevels.noResults && this.#context.refusalOf?.(sent) !== undefined) return false;
-    const isOpening = sent.op === 'OpenSession' && !sessions.knows(sent.nonce, by);
-    if (isOpening) budgets.charge(prices.opening);
-    if (isOpening && !this.#openings.serve(from, 1, () => {})) return false;
+    if (sent.op === 'OpenSession' && !sessions.knows(sent.nonce, by) && !this.#admitOpening(from)) return false;
     const isUnchecked = session > applier.index;
     // A session beyond the log may be the next one that another node opens.
     const isForeign = isUnchecked ? session > raft.status().lastIndex : isForeignSession(sessions, session, from);
@@ -251,6 +249,14 @@ export class CommandPipeline implements Proposer {
     if (isForeign) return false;
     this.#proposalQueue.add({ from, sent: command, bytes, isUnchecked });
     return true;
+  }
+
+  #admitOpening(from: NodeId): boolean {
+    const { budgets, clock } = this.#context;
+    const nowMs = clock.monotonicMs();
+    const isAdmitted = this.#openings.getOrInsertComputed(from, () => new TokenBucket(openingLimits, nowMs)).take(1, nowMs);
+    budgets.charge(prices.opening + (isAdmitted ? 0 : prices.surplus));
+    return isAdmitted;
   }
 
   // Sending.

@@ -571,26 +571,31 @@ describe('replica: the way of commands into the log', () => {
     const opened = (from: NodeId, bytes: (i: number) => Uint8Array): number =>
       Array.from({ length: 5000 }, (_, i) => node.pipeline.takeForwarded(from, bytes(i))).filter((isTaken) => isTaken).length;
 
-    expect(opened(other, (i) => opening(`${i}`))).to.equal(1000);
+    expect(opened(other, (i) => opening(`${i}`))).to.equal(2500);
     expect(
       opened(third, (i) => opening(`${i}`, session)),
       'from within a session',
-    ).to.equal(1000);
+    ).to.equal(2500);
     expect(
       opened(third, () => opening('client')),
       'clients that come back',
     ).to.equal(5000);
   });
 
-  it('a leader reads about twice the openings that a node may have, and no more', () => {
+  it("a leader takes all openings of an honest node's burst within its budget, and few of a flood", () => {
     const node = Node.opened();
     let read = 0;
+    const takenOf = (count: number): number => {
+      let taken = 0;
+      node.budgets.serve(other, 0, () => {
+        for (let i = 0; i < count; i++) taken += Number(node.pipeline.takeForwarded(other, opening(`${read++}`)));
+      });
+      return taken;
+    };
 
-    node.budgets.serve(other, 0, () => {
-      while (!node.budgets.isOverdrawn) node.pipeline.takeForwarded(other, opening(`${read++}`));
-    });
-
-    expect(read).to.be.within(2000, 2500);
+    expect([takenOf(2500), node.budgets.admits(other)]).to.deep.equal([2500, true]);
+    node.nowMs += 1000;
+    expect([takenOf(2500), node.budgets.admits(other)]).to.deep.equal([200, false]);
   });
 
   it('a new leader charges nothing for sessions whose opening it has yet to apply', () => {
