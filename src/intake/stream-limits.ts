@@ -6,7 +6,7 @@ import { SharedCapacity, CapacityShare } from './shared-capacity.ts';
  * Limit on new sessions of all streams of a node between two pings: a quarter of what the cluster keeps, so that no
  * session in use is evicted.
  */
-const maxNewSessions = 2500;
+export const maxNewSessions = 2500;
 /** Limit on the waits for results of all streams. One sender gets half. Each takes under a kilobyte. */
 const maxResultWaits = 100_000;
 /** Limit on the requests, writes aside, that all streams together handle in one turn of the event loop: some 5 ms. */

@@ -7,6 +7,7 @@ import { TokenBucket } from '../../core/token-bucket.ts';
 import { prices } from '../../intake/budgets.ts';
 import { FairQueue } from '../../intake/fair-queue.ts';
 import { SharedCapacity } from '../../intake/shared-capacity.ts';
+import { maxNewSessions } from '../../intake/stream-limits.ts';
 import { registrationLength } from '../../registry/agent.ts';
 import { type Command, commandsIn, type SessionCommand } from '../../state/commands.ts';
 import { Flaw } from '../../state/field.ts';
@@ -46,7 +47,7 @@ const maxPendingBytes = 128 * 1024 * 1024;
  * Sessions that each node may open: a little more than an honest node lets its clients open. Beyond 10,000, each new
  * one ends the least recently used, so that one node could end those of all others.
  */
-const openingLimits = { burst: 2500, perSecond: 200 };
+const openingLimits = { burst: maxNewSessions, perSecond: 200 };
 /** The size of each command of a batch, besides its text. */
 const batchedBytes = 128;
 
@@ -377,6 +378,7 @@ export class CommandPipeline implements Proposer {
   #forget(): void {
     this.#applyBacklog.clear();
     empty(this.#queuedOwnCommands);
+    empty(this.#openings);
     this.#refused = [];
     while (!this.#proposalQueue.isEmpty) this.#proposalQueue.take();
   }
