@@ -14,5 +14,5 @@ export function priceOfUrgent(frame: Uint8Array): number {
   return price + question + prices.value * weighFrame(frame, isGossipFrame(frame) ? gossipHeadBytes : 1);
 }
 
-/** What a leader charges for a question, without its bytes. The asking node paces itself by the same price. */
+/** The price of a question at the leader, without its bytes. The asking node paces itself by the same price. */
 export const priceOfQuestion = ({ kind }: Question): number => (kind === 'transfer' ? prices.transfer : prices.item);

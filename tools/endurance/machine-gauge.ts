@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** What a virtual machine got from its host during a time. */
+/** The state of a virtual machine's cores during a time. */
 export interface MachineReading {
   /** How often a core could do the gauge's job in a millisecond. */
   readonly speed: number;
@@ -36,6 +36,6 @@ export async function gaugeMachine(ms: number): Promise<MachineReading> {
   await new Promise((resolve) => setTimeout(resolve, ms));
   clearInterval(timer);
   const after = ticks();
-  const kept = timings.sort((a, b) => a - b).slice(0, Math.ceil(keptShare * timings.length));
+  const kept = timings.toSorted((a, b) => a - b).slice(0, Math.ceil(keptShare * timings.length));
   return { speed: kept.length / sumOf(kept), stolen: (after.stolen - before.stolen) / (after.all - before.all) };
 }
