@@ -104,6 +104,8 @@ export class StepState {
   readonly reported = new Set<string>();
   /** A descendant has succeeded without a unit of its budget. */
   hasUnknownCost = false;
+  /** A person answers it, at no cost. The command that ends it may also remove it from the state. */
+  isQuestion = false;
 
   constructor(first: TaskEvent, options: TaskOptions, link: ParentLink | undefined) {
     this.id = first.task;
@@ -215,13 +217,8 @@ export class StepModel {
     const stepState = 'task' in command && command.task !== undefined ? this.of(command.task) : undefined;
     if (stepState === undefined) return;
     if ('usage' in command && stepState.isHeldUnder(command.fence)) charge(stepState, command.usage ?? {});
-    if (
-      command.op === 'CompleteTask' &&
-      version >= 10 &&
-      stepState.isHeldUnder(command.fence) &&
-      keptTask(stepState.id)?.requires.includes('person') !== true
-    )
-      checkCost(stepState);
+    stepState.isQuestion = keptTask(stepState.id)?.requires.includes('person') ?? stepState.isQuestion;
+    if (command.op === 'CompleteTask' && version >= 10 && stepState.isHeldUnder(command.fence)) checkCost(stepState);
     stepState.hasWritten ||= isWrite(command);
     if (command.op === 'SignalTask') stepState.inbox = [...stepState.inbox, command];
     else if (command.op === 'PutTaskBudget') stepState.setLimits(command.budget);
@@ -323,7 +320,7 @@ export class StepModel {
   #add(event: TaskEvent, command: Command): StepState {
     const owed = command.op === 'Tick' ? this.owed.get(event.task) : undefined;
     this.owed.delete(event.task);
-    const { options = {} } =
+    const { options = {}, requires = [] } =
       owed?.submission ??
       commandsIn(command)
         .flatMap(submissionsIn)
@@ -334,6 +331,7 @@ export class StepModel {
     const stepState = new StepState(event, options, link);
     if (parent !== undefined) parent.children = [...parent.children, stepState];
     stepState.cleanUp = owed;
+    stepState.isQuestion = requires.includes('person');
     if (command.op === 'Tick' && owed === undefined) this.#newRunners.push(stepState);
     this.#all.set(stepState.id, stepState);
     return stepState;
@@ -451,7 +449,7 @@ const attached = (children: readonly StepState[]): readonly StepState[] => child
 /** A child that succeeds has reported each unit of its family's budget, or nothing at all after others have paid. */
 function checkCost(child: StepState): void {
   const { payer, reported } = child;
-  if (payer === undefined || payer === child) return;
+  if (payer === undefined || payer === child || child.isQuestion) return;
   for (const [unit, { spent }] of payer.accounts)
     payer.hasUnknownCost ||= !reported.has(unit.toLowerCase()) && (reported.size > 0 || spent === 0);
 }

@@ -120,6 +120,10 @@ describe('simulated scenarios', () => {
       for (const seed of [1239, 1259]) runWell('drill', seed);
     });
 
+    it('drill takes a question for free, also if its answer removes it at once', () => {
+      runWell('drill', 118_214);
+    });
+
     it('accept two locks with the same fence, and a batch that ends and removes two tasks', () => {
       runWell('locks', 5162);
       runWell('random', 7023);
