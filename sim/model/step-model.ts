@@ -82,6 +82,8 @@ export class StepState {
   dismissal: string | undefined;
   /** Its parent was dead and no longer needed. It is cancelled, unless that parent had left the state by then. */
   isAbandoned = false;
+  /** Its newest end has dismissed its children. One that a person has retried since goes on. */
+  hasDismissedChildren = false;
   /** A holder has used steps, even if a retry has forgotten them. */
   hasWritten = false;
   rewinds = 0;
@@ -344,7 +346,8 @@ export class StepModel {
       accounts: new Map([...stepState.accounts].map(([unit, account]) => [unit, { ...account }])),
     };
     stepState.firstEnd ??= { state, number: stepState.lastEnd.number };
-    if (state !== 'dead' || stepState.dismissal !== undefined) dismiss(stepState.children, 'parent_ended');
+    stepState.hasDismissedChildren = state !== 'dead' || stepState.dismissal !== undefined;
+    if (stepState.hasDismissedChildren) dismiss(stepState.children, 'parent_ended');
     else if (stepState.isAbandoned) abandonBelow(stepState);
     stepState.dropWaits();
     stepState.dismissal = undefined;
@@ -436,8 +439,8 @@ function dismiss(children: readonly StepState[], reason: string): void {
   }
 }
 
-function abandonBelow({ last, children }: StepState): void {
-  if (last.state !== 'dead') return;
+function abandonBelow({ last, children, hasDismissedChildren }: StepState): void {
+  if (last.state !== 'dead' || hasDismissedChildren) return;
   for (const child of attached(children)) {
     child.isAbandoned = true;
     abandonBelow(child);

@@ -54,6 +54,15 @@ const figures: Readonly<Record<string, (agent: Agent) => number>> = {
   'least-used': ({ load, concurrency }) => load / concurrency,
 };
 
+/** A race with `agree` spreads its runners over agents, because the answers of one agent count as one. */
+function agentsOfOtherRunners({ tasks }: ClusterState, task: Task): readonly (string | undefined)[] {
+  const parent = task.extras?.parent;
+  const race = parent && tasks.get(parent.id)?.extras;
+  if (race?.agree === undefined) return [];
+  const answered = race.logbook?.ends.map(({ agent }) => agent) ?? [];
+  return [...answered, ...(race.runners ?? []).map((id) => tasks.get(id)?.agent)];
+}
+
 /** The strategies that need no memory choose the agent with the lowest figure (docs/reference/scheduling.md). */
 export const strategiesAreFollowed: WorkInvariant = {
   name: 'strategies-are-followed',
@@ -63,9 +72,10 @@ export const strategiesAreFollowed: WorkInvariant = {
     const figureOf = choice && figures[queueModel.queue(choice.task.queue).settings.strategy];
     if (choice === undefined || figureOf === undefined) return undefined;
     const { task, agent } = choice;
+    const avoided = agentsOfOtherRunners(state, task);
     return firstFlaw(agents, (other) =>
       unless(
-        figureOf(other) >= figureOf(agent) || !isFree(state, task, other),
+        figureOf(other) >= figureOf(agent) || !isFree(state, task, other) || avoided.includes(other.id),
         () => `${task.id} goes to ${agent.id}, and not to ${other.id}`,
       ),
     );

@@ -124,6 +124,10 @@ describe('simulated scenarios', () => {
       runWell('drill', 118_214);
     });
 
+    it('drill lets a child go on that was retried after its dismissal, and a runner avoid the agent of another', () => {
+      for (const seed of [118_382, 118_726]) runWell('drill', seed);
+    });
+
     it('accept two locks with the same fence, and a batch that ends and removes two tasks', () => {
       runWell('locks', 5162);
       runWell('random', 7023);
