@@ -8,7 +8,7 @@ describe('the chart: rendered, and applied with kubectl', () => {
   let address: string;
   before(async () => {
     operator = await Operator.at('rendered');
-    const flags = "--namespace rendered --set 'env.QUORATE_HTTP_HOST=::,env.QUORATE_PEER_HOST=::'";
+    const flags = "--namespace rendered --set 'cli.enabled=true,env.QUORATE_HTTP_HOST=::,env.QUORATE_PEER_HOST=::'";
     const lines = linesOf('deploy', 'Kubernetes').replace(
       /^helm install (.*)/m,
       `helm template $1 ${flags} | kubectl apply --server-side -f -`,
@@ -51,16 +51,13 @@ describe('the chart: rendered, and applied with kubectl', () => {
   });
 
   it('runs workers.yaml in a namespace of the standard `restricted`', async () => {
-    const quorate = 'kubectl exec quorate-0 -c quorate -- env QUORATE_TOKEN=$QUORATE_TOKEN quorate';
-    await operator.run(
-      `kubectl create secret generic workers --from-literal=token="$(${quorate} token create --can work --agent 'workers-*')"`,
-    );
+    await operator.run(`kubectl create secret generic workers --from-literal=token="$(q token create --can work --agent 'workers-*')"`);
 
     // The second object needs KEDA.
     const applied = await operator.attempt("sed '/^---/,$d' deploy/kubernetes/workers.yaml | kubectl apply -f -");
 
     expect(applied).to.include({ code: 0, stderr: '' });
-    await operator.run(`${quorate} task submit count --requires text --payload '"to be"' --wait`);
+    await operator.run(`q task submit count --requires text --payload '"to be"' --wait`);
   });
 
   it("ends all pods with the manual's line after `kubectl scale`", async () => {
