@@ -82,7 +82,7 @@ async function attack(arena: Arena): Promise<string> {
   const attacker = fork(flooder, [dirname(await directoryOf(arena, node)), String(node), 'none', ...endpoints]);
   try {
     await once(attacker, 'message', { signal: AbortSignal.timeout(60_000) });
-    attacker.send(flood);
+    attacker.send({ name: flood, sessions: [] });
     await arena.hold();
   } finally {
     attacker.kill('SIGKILL');

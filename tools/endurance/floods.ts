@@ -78,6 +78,7 @@ const load = new Writers(32);
 const loops = new Loops();
 const clients = honest.map((node) => createClient({ endpoints: [cluster.endpoints[node - 1] ?? ''], learnVoters: false }));
 
+const sessions: number[] = [];
 let decided = 0;
 
 async function vote(node: number): Promise<void> {
@@ -135,9 +136,9 @@ const usual = (of: (phase: Measured) => number): number => median(calm.map(of));
 
 /** Runs a flood, and prints its row. Returns what it has missed. */
 async function judge(name: string): Promise<readonly string[]> {
-  for (const attacker of attackers) attacker.send(name);
+  for (const attacker of attackers) attacker.send({ name, sessions });
   const during = await measure(phaseMs);
-  for (const attacker of attackers) attacker.send('');
+  for (const attacker of attackers) attacker.send({ name: '', sessions: [] });
   const recovery = await measure(recoveryMs);
   const after = await measure(phaseMs);
   const ratioIn = (phase: Measured, what: 'writes' | 'votes'): number =>
@@ -172,6 +173,8 @@ try {
   attackers.push(await corrupt(6, 7));
   attackers.push(await corrupt(7, 6));
   await until('a leader', () => cluster.leader());
+  // A session's number is the index of its opening, which comes just before its first write.
+  for (const client of clients) sessions.push((await client.kv.put('first', 'write')).version - 1);
   load.start(
     loops,
     0,

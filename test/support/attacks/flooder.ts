@@ -5,7 +5,7 @@ import { Attacker } from './attacker.ts';
 
 // A process that floods the other nodes in place of a member: `node flooder.js DIRECTORY NODE ACCOMPLICE ENDPOINT…`.
 // Its parent names the flood, or nothing to pause. Each flood begins with all lies, and has those about gossip and
-// adverts in it.
+// adverts in it. The parent also names the sessions of clients, because a leader sends a silent follower no entries.
 
 /** Bytes a second to each node: far more than an honest member sends, and little for a network. */
 const bytesPerSecond = 2_000_000;
@@ -28,13 +28,15 @@ function usedMs(): number {
   return (user + system) / 1000;
 }
 
-process.on('message', (name: string) => {
+process.on('message', ({ name, sessions }: { readonly name: string; readonly sessions: readonly number[] }) => {
+  attacker.sessions.clear();
   flood = name;
   owed = 0;
   attacker.isTwisting = name !== '';
   // The queues and sockets hold so much of a flood that it would go on for minutes.
   if (name === '') attacker.reconnect();
   else for (const lie of lies) attacker.tell(lie);
+  for (const session of sessions) attacker.sessions.add(session);
 });
 process.on('disconnect', () => process.exit(0));
 
