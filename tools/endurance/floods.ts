@@ -158,7 +158,8 @@ async function judge(name: string): Promise<readonly string[]> {
   const voteCells = [usual((before) => before.votes).toFixed(1), ...cells(votes)];
   const speeds = [during, after].map(({ speed }) => (speed / usual((before) => before.speed)).toFixed(2));
   print(name, ...writeCells, ...voteCells, speeds.join(' '), during.cpu, pauseMs, memory);
-  keepIfCalm(after);
+  // A cluster that is still stalled would let the next floods pass.
+  if (ratioIn(after, 'writes') >= least.during) keepIfCalm(after);
   const stolen = Math.max(during.stolen, after.stolen);
   if (stolen > maxStolen) return [`${name}: no verdict, because the machine's host took ${Math.round(100 * stolen)} % of its time`];
   // Without a rate before the flood, the ratio is no finite number.
