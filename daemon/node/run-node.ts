@@ -149,10 +149,9 @@ const followMembers = (parts: AnnouncerParts & RepairParts, signal: AbortSignal)
   ]);
 
 /** Tells `--data-dir` how to reach this node. A node whose disk is full must still start without that. */
-async function noteClientPort(dataDir: string, settings: NodeSettings, server: Server): Promise<void> {
+async function noteClientPort(dataDir: string, settings: NodeSettings, server: Server, ca: string | undefined): Promise<void> {
   const address = server.address();
   assert(typeof address === 'object' && address !== null, 'the client port is open');
-  const ca = (await readTls(dataDir, settings))?.authority?.cert;
   await (ca === undefined ? rm(join(dataDir, trustFile), { force: true }) : writeDurably(join(dataDir, trustFile), ca));
   await writeDurably(join(dataDir, urlFile), `${localUrl(settings, address.port)}\n`);
 }
@@ -242,7 +241,7 @@ async function serveClients(
   const where = { host: httpHost, port: httpPort, tls };
   const access = { asksTokens, isOpen, operatorToken: token, hasOpenMetrics, isOperatorAdmin };
   // Before the node is ready, because a script may use `--data-dir` at that moment.
-  await noteClientPort(dataDir, settings, parts.starting).catch(() => {});
+  await noteClientPort(dataDir, settings, parts.starting, tls?.authority?.cert).catch(() => {});
   const api = await startApi(node.service, { ...where, ...names, ...parts, ...access }).catch((error: unknown) => {
     throw cannotListen(error, settings);
   });

@@ -23,7 +23,7 @@ export const prices = {
   record: 3,
   /** A KiB of records of votes, one of which is malformed. */
   malformedKibibyte: 60,
-  /** A record whose vote is unknown: to measure and keep it. */
+  /** A record whose vote is unknown: to measure and keep it, and each request for its proposal. */
   earlyRecord: 20,
   /** Such a record, or the opening of a session, for which its sender has no room left, in addition. */
   surplus: 100,

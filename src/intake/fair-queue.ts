@@ -1,6 +1,6 @@
 import { defined } from '../core/assert.ts';
 import { LinkedList, type ChainLink } from '../core/linked-list.ts';
-import { SharedCapacity } from './shared-capacity.ts';
+import { type Held, SharedCapacity } from './shared-capacity.ts';
 
 /** An item of a fair queue. It waits in one queue at a time. */
 export interface Waiting<Sender> {
@@ -39,6 +39,10 @@ export class FairQueue<Sender, Item extends Waiting<Sender>> {
 
   get isEmpty(): boolean {
     return this.#lines.size === 0;
+  }
+
+  heldBy(from: Sender): Held {
+    return this.#room.heldBy(from);
   }
 
   /** Whether the sender's share has room for an item of this size. */

@@ -1,3 +1,9 @@
+/** The items of one sender. */
+export interface Held {
+  readonly items: number;
+  readonly bytes: number;
+}
+
 /**
  * Shared limits of a queue, in items and in bytes. A sender may hold as much as is still free: half of the queue if it
  * is alone, a third beside another that sends as much. So one sender never shuts out the others (dynamic thresholds,
@@ -20,9 +26,13 @@ export class SharedCapacity<Sender> {
     return this.#items;
   }
 
+  heldBy(sender: Sender): Held {
+    return this.#taken.get(sender) ?? { items: 0, bytes: 0 };
+  }
+
   /** Whether the sender's share has room for an item of this size. */
   fits(sender: Sender, bytes: number): boolean {
-    const taken = this.#taken.get(sender) ?? { items: 0, bytes: 0 };
+    const taken = this.heldBy(sender);
     return this.#items + taken.items < this.#maxItems && this.#bytes + taken.bytes + bytes <= this.#maxBytes;
   }
 
@@ -49,7 +59,7 @@ export class SharedCapacity<Sender> {
 
   /** Frees everything that the sender holds. */
   leave(sender: Sender): void {
-    const { items, bytes } = this.#taken.get(sender) ?? { items: 0, bytes: 0 };
+    const { items, bytes } = this.heldBy(sender);
     this.free(sender, bytes, items);
   }
 

@@ -39,12 +39,10 @@ export class RecordRouter {
   }
 
   take(from: MemberIndex, record: FrameRecord): void {
-    const { budgets, configuration } = this.#parts;
     // Early records are taken again when another member sends the proposal.
-    const sender = configuration.members[from]?.nodeId;
-    const isServed = sender !== undefined && budgets.serve(sender, priceOfRecord(record), () => this.#take(from, record));
+    const isServed = this.#serve(from, priceOfRecord(record), () => this.#take(from, record));
     // The frame's sender still pays for the decoding.
-    if (!isServed) budgets.charge(prices.record);
+    if (!isServed) this.#parts.budgets.charge(prices.record);
   }
 
   #take(from: MemberIndex, record: FrameRecord): void {
@@ -94,8 +92,19 @@ export class RecordRouter {
       for (const member of links.others()) if (links.knows(member) && !ownBallots.hasPolicyOf(member)) this.#askForPolicy(member);
     }
     early.tick(nowMs, (member, id) => {
-      if (!open.waiting.has(id) && this.#withoutRoom.mayFetch(id, nowMs)) links.push(member, { type: 'get', digest: id });
+      if (!open.waiting.has(id)) this.#serve(member, prices.earlyRecord, () => this.#fetch(member, id, nowMs));
     });
+  }
+
+  #fetch(member: MemberIndex, id: ProposalId, nowMs: number): void {
+    if (this.#withoutRoom.mayFetch(id, nowMs)) this.#parts.links.push(member, { type: 'get', digest: id });
+  }
+
+  /** Does a job that the member pays for. Returns false if it has nothing left. */
+  #serve(member: MemberIndex, price: number, job: () => void): boolean {
+    const { budgets, configuration } = this.#parts;
+    const sender = configuration.members[member]?.nodeId;
+    return sender !== undefined && budgets.serve(sender, price, job);
   }
 
   /**

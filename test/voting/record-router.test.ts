@@ -162,6 +162,18 @@ describe('votes: the price of a record', () => {
     );
   });
 
+  it('includes each request for the proposal of an unknown vote', () => {
+    const member = new LoneMember();
+    member.say(2, records.ballot(2, proposalWith()));
+    member.charged = 0;
+
+    member.pass(2000);
+
+    const requests = member.take('get').length;
+    expect(requests).to.be.above(1);
+    expect(member.charged).to.equal(requests * prices.earlyRecord);
+  });
+
   it("is higher still once its sender's room for records of unknown votes is full", () => {
     const member = new LoneMember();
     const want = (n: number): FrameRecord => {

@@ -59,8 +59,11 @@ function agentsOfOtherRunners({ tasks }: ClusterState, task: Task): readonly (st
   const parent = task.extras?.parent;
   const race = parent && tasks.get(parent.id)?.extras;
   if (race?.agree === undefined) return [];
-  const answered = race.logbook?.ends.map(({ agent }) => agent) ?? [];
-  return [...answered, ...(race.runners ?? []).map((id) => tasks.get(id)?.agent)];
+  return (race.runners ?? []).map((id) => {
+    const end = race.logbook?.ends.find((each) => each.id === id);
+    if (end === undefined) return tasks.get(id)?.agent;
+    return end.state === 'succeeded' ? end.agent : undefined;
+  });
 }
 
 /** The strategies that need no memory choose the agent with the lowest figure (docs/reference/scheduling.md). */

@@ -58,6 +58,9 @@ const cannotOpen = 'cannot open a session';
 export const lacksSessionRoom = (error: unknown): boolean =>
   error instanceof QuorateError && error.code === 'overloaded' && error.failure.detail.startsWith(cannotOpen);
 
+/** A session whose results fill its room may never have room again: any member can give commands in it. */
+const endsSession = ({ code, data }: Failure): boolean => code === 'session_expired' || data?.['maxSessionResults'] !== undefined;
+
 /**
  * The writes of one client. Each is numbered, retried at one node after another until it is answered, and executed once
  * (Raft thesis §6.3). The cluster expires a session after an hour without use, or when there are too many newer ones.
@@ -250,7 +253,7 @@ export class ClientSession {
   #onResult(write: PendingWrite, result: CommandResult | undefined): void {
     // The log's answer holds for all copies.
     if (result?.ok === false && this.#split(write, result.failure)) return;
-    if (result?.ok !== false || result.failure.code !== 'session_expired') {
+    if (result?.ok !== false || !endsSession(result.failure)) {
       this.#end(write, result ?? unknownForm);
       return;
     }

@@ -23,8 +23,9 @@ import { isTooEarly, mayForward, withoutEvicted } from '../senders.ts';
 import type { Proposed, Proposer } from '../work/ports.ts';
 import { ApplyBacklog } from './apply-backlog.ts';
 import { batchOf } from './batch.ts';
-import { slowestMs, CongestionWindow } from './congestion-window.ts';
+import { CongestionWindow, fillsWindow, sizeOnWay, slowestMs } from './congestion-window.ts';
 import { DecodeBudget } from './decode-budget.ts';
+import { LogShares } from './log-shares.ts';
 import { isForeignSession, nodeNonce } from './node-sessions.ts';
 import type { Draft, OnAnswer, Pending, Queued, Sender } from './waiting-commands.ts';
 
@@ -84,6 +85,7 @@ export class CommandPipeline implements Proposer {
   /** Commands that were passed on and not answered yet. */
   readonly #window: CongestionWindow;
   readonly #applyBacklog: ApplyBacklog;
+  readonly #shares: LogShares;
   /** Moving average of the time from first sending a command until it is applied. */
   #latencyMs = 0;
   #session: OwnSession = { is: 'closed' };
@@ -99,6 +101,7 @@ export class CommandPipeline implements Proposer {
     this.#proposalQueue = new FairQueue(4 * maxPending, 2 * maxPendingBytes);
     this.#decodeBudget = new DecodeBudget(context.clock);
     this.#applyBacklog = new ApplyBacklog(context);
+    this.#shares = new LogShares(context.clock);
     this.#window = new CongestionWindow(context.clock, context.electionTimeoutMs);
   }
 
@@ -225,6 +228,11 @@ export class CommandPipeline implements Proposer {
     const { raft, applier, budgets, leader } = this.#context;
     if (raft.role !== 'leader') return true;
     if (budgets.isOverdrawn || !this.#proposalQueue.fits(from, forwarded.length)) return false;
+    // More would keep the cluster busy long after the sender has stopped. An honest node sends only copies beyond it.
+    if (fillsWindow(this.#proposalQueue.heldBy(from))) {
+      budgets.charge(prices.surplus);
+      return false;
+    }
     // A command that waits must not keep its whole frame in memory.
     const bytes = copyBytes(forwarded);
     const command = this.#decodeBudget.decode(from, bytes);
@@ -264,9 +272,10 @@ export class CommandPipeline implements Proposer {
 
   /** Passes on what waits here: to the leader, and to Raft if this node leads. Returns what Raft has taken. */
   flush(leader: NodeId | undefined): readonly Proposed[] {
-    const { id, leader: known } = this.#context;
+    const { id, applier, leader: known } = this.#context;
     const isLeader = leader === id;
-    if (!isLeader) this.#forget();
+    if (isLeader) this.#shares.onApplied(applier.index);
+    else this.#forget();
     // Once this leader serves, it gets the commands again that it has sent to others before.
     if (leader !== undefined && (!isLeader || known.isServing))
       while (!this.#unsent.isEmpty && !this.#isRefused && this.#passOn(leader)) continue;
@@ -340,10 +349,17 @@ export class CommandPipeline implements Proposer {
   #propose(): readonly Proposed[] {
     const { raft, applier, clock } = this.#context;
     const proposed: Proposed[] = [];
-    const mustWait = ({ isUnchecked, sent }: Queued) => isUnchecked === true && sent.session > applier.index;
+    const mustWait = ({ isUnchecked, sent, from }: Queued) =>
+      (isUnchecked === true && sent.session > applier.index) || (sent.session !== 0 && !this.#shares.admits(from));
     const isForeign = ({ isUnchecked, sent, from }: Queued) =>
       isUnchecked === true && isForeignSession(applier.state.sessions, sent.session, from);
-    const weigh = (item: Queued) => (isForeign(item) ? 0 : this.#applyBacklog.weigh(item.sent.command));
+    const weigh = (item: Queued): number => {
+      if (isForeign(item)) return 0;
+      const work = this.#applyBacklog.weigh(item.sent.command);
+      // The leader's own decisions, and openings of sessions, have other limits.
+      if (item.sent.session !== 0) this.#shares.add(item.from, sizeOnWay(sizeInWindow(item).length) + Math.ceil(work));
+      return work;
+    };
     const take = (isWanted: (item: Queued) => boolean) =>
       this.#proposalQueue.take((item) => (mustWait(item) ? 'later' : isWanted(item)), weigh);
     while (this.#hasProposals && !this.#isRefused && !this.#applyBacklog.isFull) {
@@ -351,7 +367,10 @@ export class CommandPipeline implements Proposer {
       if (taken.length === 0) break;
       this.#refused = [];
       const batch = withoutEvicted(this.#context, taken).filter((item) => item.pending?.isOpen !== false && !isForeign(item));
-      if (batch.length === 0) continue;
+      if (batch.length === 0) {
+        this.#shares.onProposed(raft.status().lastIndex);
+        continue;
+      }
       const bare = batch.map(({ sent }) => sent.command);
       for (const first of this.#preceding(bare)) this.proposeNow(first);
       const ts = this.now();
@@ -368,6 +387,7 @@ export class CommandPipeline implements Proposer {
       for (const { pending } of batch) if (pending !== undefined) pending.sentMs ??= nowMs;
       for (const { session, command } of commands) if (session === 0) this.#queuedOwnCommands.delete(JSON.stringify(command));
       this.#applyBacklog.onProposed(answer.index);
+      this.#shares.onProposed(answer.index);
       applier.expect(data, commands);
       proposed.push({ index: answer.index, ts, commands: bare });
     }
@@ -377,6 +397,7 @@ export class CommandPipeline implements Proposer {
   /** Another leader gets the commands from their nodes again, and takes no decisions of this one. */
   #forget(): void {
     this.#applyBacklog.clear();
+    this.#shares.clear();
     empty(this.#queuedOwnCommands);
     empty(this.#openings);
     this.#refused = [];
@@ -528,7 +549,7 @@ const sizeInRoom = ({ command }: SessionCommand, { length }: Uint8Array): number
   command.op === 'Batch' ? Math.max(length, command.textLength ?? 0) + batchedBytes * command.commands.length : length;
 
 /** A registration may take a hundred times its bytes in the state. No node refuses what is on its way. */
-const sizeInWindow = ({ bytes, sent }: Pending): { readonly length: number } => ({
+const sizeInWindow = ({ bytes, sent }: Pick<Queued, 'bytes' | 'sent'>): { readonly length: number } => ({
   length: sizeInRoom(sent, bytes) + (sent.command.op === 'RegisterAgent' ? registrationLength(sent.command) : 0),
 });
 

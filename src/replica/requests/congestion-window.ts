@@ -1,4 +1,5 @@
 import type { Clock } from '../../core/time.ts';
+import type { Held } from '../../intake/shared-capacity.ts';
 
 /**
  * Bytes of commands that a node has on their way through the leader. A follower's acknowledgements wait behind them:
@@ -12,6 +13,12 @@ const maxBytes = 2 * 1024 * 1024;
 const minBytes = 64 * 1024;
 /** Added to each command, so that one client's small ones don't all reach the leader before those of others. */
 const itemBytes = 256;
+
+/** The room that commands of this total length take in a window. */
+export const sizeOnWay = (length: number, commands = 1): number => length + commands * itemBytes;
+
+/** Whether these commands fill even the widest window, so that an honest node passes on no more. */
+export const fillsWindow = ({ bytes, items }: Held): boolean => sizeOnWay(bytes, items) >= maxBytes;
 
 /**
  * Time that a command may take over a slow link that many share: 2 Mbit/s. Before that, a copy of a large one only
@@ -46,7 +53,7 @@ export class CongestionWindow {
   }
 
   add({ length }: Pick<Uint8Array, 'length'>): void {
-    this.#bytes += itemBytes + length;
+    this.#bytes += sizeOnWay(length);
   }
 
   /** A command was applied that was passed on at this time. */
@@ -64,7 +71,7 @@ export class CongestionWindow {
    * that it had left. Otherwise clients with short time limits would get answers only after them.
    */
   free({ length }: Pick<Uint8Array, 'length'>, sinceMs: number, deadlineMs: number): void {
-    const bytes = itemBytes + length;
+    const bytes = sizeOnWay(length);
     const isNeeded = 2 * this.#bytes >= this.#limit;
     this.#bytes -= bytes;
     const lateMs = Math.max(2 * (this.#leastMs ?? 0), Math.min(this.#lateMs, (deadlineMs - sinceMs) / 2));

@@ -605,6 +605,19 @@ describe('client: sessions @slow', () => {
     client.close();
   });
 
+  it('opens a new session if the commands of a liar have filled its own', async () => {
+    const cluster = new MemoryCluster(1, { maxSessionResults: 4 });
+    const client = cluster.client();
+    const { version } = await cluster.outcome(client.kv.put('k', 'v'));
+    const command = { op: 'PutKey', key: 'forged', value: '', ifVersion: undefined } as const;
+    for (let seq = 1000; seq < 1005; seq++) cluster.apply({ session: version - 1, seq, acked: 1, idempotencyKey: undefined, command });
+
+    await cluster.outcome(client.kv.put('k', 'w', { ifVersion: version }));
+
+    expect(cluster.state.keys.get('k')?.value).to.equal('w');
+    client.close();
+  });
+
   it('does not know what became of a write whose session expired on the way', async () => {
     const cluster = new MemoryCluster(1);
     const client = cluster.client({ timeoutMs: Infinity });

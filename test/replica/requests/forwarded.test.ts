@@ -134,6 +134,6 @@ describe('replica: forwarded commands', () => {
 
     expect(takenOf([null, 'token', Array.from({ length: 60_000 }, () => [])], 2, 'k', '', null)).to.be.within(10, 20);
     expect(takenOf(null, 44, rules, null)).to.be.within(10, 20);
-    expect(takenOf(null, 2, 'k', '\u6587'.repeat(60_000), null)).to.equal(50);
+    expect(takenOf(null, 2, 'k', '\u6587'.repeat(12_000), null)).to.equal(50);
   });
 });
