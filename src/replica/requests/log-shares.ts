@@ -42,7 +42,7 @@ const shareBeside = (writer: Writer): number => Math.max(minShare, 2 * peakOf(wr
  *
  * A node's share is twice as much as the most modest of the other writers has had in the log lately. A node may go
  * beyond its share, and the further the less the modest nodes have been delayed. Its other commands wait at the leader.
- * So nothing is held back from a node that writes alone, or whose commands delay nobody.
+ * So nothing is held back from a node that writes alone, or whose commands delay no one.
  */
 export class LogShares {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
