@@ -69,14 +69,19 @@ export class LogShares {
 
   /** Whether the node's next command may enter the log. */
   admits(node: NodeId): boolean {
-    const slack = this.#samplesDue > 0 ? 0 : bytesPerMs * Math.max(0, this.#allowedDelay.tokens);
-    return this.#isWithinShare(this.#writers.get(node), slack);
+    const writer = this.#writers.get(node);
+    if (writer === undefined) return true;
+    if (this.#samplesDue === 0 && this.#allowedDelay.tokens > 0)
+      return this.#fits(writer, writer.bytes - bytesPerMs * this.#allowedDelay.tokens);
+    // A write to the disks costs more than the commands of a share. So a busy node waits for one that is made anyway.
+    const addsWrite = this.#next.size === 0 && this.#entries.length > 0;
+    return this.#fits(writer, addsWrite ? peakOf(writer) : writer.bytes);
   }
 
   /** Counts a command of the next entry. */
   add(node: NodeId, bytes: number): void {
     const writer = this.#writers.getOrInsertComputed(node, () => ({ bytes: 0, peak: 0, peakBefore: 0 }));
-    if (this.#beyondShare !== 'next' && !this.#isWithinShare(writer)) this.#beyondShare = 'next';
+    if (this.#beyondShare !== 'next' && !this.#fits(writer)) this.#beyondShare = 'next';
     writer.bytes += bytes;
     writer.peak = Math.max(writer.peak, writer.bytes);
     this.#next.set(writer, (this.#next.get(writer) ?? 0) + bytes);
@@ -85,7 +90,7 @@ export class LogShares {
   /** The commands that were counted leave the log once it is applied up to `index`. */
   onProposed(index: LogIndex): void {
     if (this.#next.size === 0) return;
-    const isContended = this.#writers.values().some((writer) => !this.#isWithinShare(writer));
+    const isContended = this.#writers.values().some((writer) => !this.#fits(writer));
     this.#entries.push({ index, proposedMs: this.#clock.monotonicMs(), bytes: this.#next, isContended });
     this.#next = new Map();
     if (this.#beyondShare === 'next') this.#beyondShare = index;
@@ -115,9 +120,9 @@ export class LogShares {
     this.#beyondShare = undefined;
   }
 
-  #isWithinShare(writer: Writer | undefined, slack = 0): boolean {
-    if (writer === undefined || writer.bytes < minShare + slack) return true;
-    return this.#writers.values().every((other) => other === writer || writer.bytes < shareBeside(other) + slack);
+  /** Whether the node's share has room beyond so many bytes. */
+  #fits(writer: Writer, bytes = writer.bytes): boolean {
+    return bytes < minShare || this.#writers.values().every((other) => other === writer || bytes < shareBeside(other));
   }
 
   #isModest(writer: Writer): boolean {

@@ -78,6 +78,23 @@ describe("replica: the nodes' shares of the log", () => {
     expect(meanOf(counts)).to.be.at.least(900);
   });
 
+  it('a node that is held back adds no write of its own to one that is under way', () => {
+    const leader = new SharedLeader();
+    leader.contend(5, 20, 1);
+    leader.forward(third, 1);
+    leader.node.turn();
+    const withBusy = leader.node.log.splice(0);
+    leader.forward(third, 1);
+    leader.node.turn();
+
+    leader.node.apply(withBusy);
+    leader.node.turn();
+    expect(leader.node.log).to.have.length(1);
+
+    leader.forward(third, 1);
+    expect(leader.round(20, 1)).to.deep.equal({ other: 12, third: 2 });
+  });
+
   it('the busy node has the whole log again soon after the last write of the others', () => {
     const leader = new SharedLeader();
     expect(leader.contend(5, 20, 1).at(-1)).to.be.below(20);
