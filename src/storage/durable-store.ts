@@ -62,8 +62,8 @@ interface Staging {
 interface Draft {
   head: Head;
   readonly operations: Operation[];
-  /** Keys of entries that are obsolete once the write is durable. */
-  readonly garbage: Uint8Array[];
+  /** Entries that are obsolete once the write is durable. They may be too many to make all their keys at once. */
+  readonly garbage: LogIndex[];
   /** Snapshots that are replaced once the write is durable. */
   readonly replaced: SnapshotId[];
 }
@@ -188,7 +188,7 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
       const chain = this.#log.endingAt(index)?.chain ?? 0;
       const removed = this.#log.compact(index, term);
       this.#forget(removed);
-      for (const place of removed) draft.garbage.push(entryKey(place.index));
+      for (const place of removed) draft.garbage.push(place.index);
       draft.head = { ...draft.head, base: { index, term, chain } };
     }, done);
   }
@@ -370,7 +370,7 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
     this.#forget(removed);
     for (const place of removed) {
       if (place.index > index) draft.operations.push({ type: 'del', key: entryKey(place.index) });
-      else draft.garbage.push(entryKey(place.index));
+      else draft.garbage.push(place.index);
     }
     draft.head = { ...draft.head, base: { index, term, chain: 0 } };
   }
@@ -426,8 +426,8 @@ export class DurableStore implements RaftStore, VoteStore, Checkable {
       // Deleting makes the database merge its tables, and a damaged one may end the process.
       if (this.#isClosing || this.#isDamaged || this.#failure !== undefined) return;
       // Otherwise the database may keep deleted data until something is written near it.
-      if (from >= garbage.length) return this.#engine.reclaim(first, last);
-      const some = garbage.slice(from, from + discardedKeys).map((key): Operation => ({ type: 'del', key }));
+      if (from >= garbage.length) return this.#engine.reclaim(entryKey(first), entryKey(last));
+      const some = garbage.slice(from, from + discardedKeys).map((index): Operation => ({ type: 'del', key: entryKey(index) }));
       // Not synced: if a crash brings keys back, the next start deletes them.
       this.#engine.write(some, { sync: false }, (error) => {
         if (error !== undefined) this.#fail(error);
