@@ -309,6 +309,8 @@ export class StepModel {
     if (event.state === 'assigned') stepState.used.clear();
     if (event.state === 'assigned') stepState.assignedTs = event.ts;
     if (event.reason === 'woken') stepState.isSuspended = false;
+    // Only its event tells that the dismissal has reached an abandoned task.
+    if (stepState.isAbandoned && event.reason === 'parent_ended') stepState.dismissal ??= event.reason;
     // Its parent is retried, and asks it again.
     if (event.reason === 'retried' && (command.op !== 'RetryTask' || command.task !== stepState.id)) stepState.firstEnd = undefined;
     if (event.reason === 'racing') beginRace(stepState, this.#newRunners.splice(0));

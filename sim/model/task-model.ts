@@ -190,7 +190,7 @@ export class TaskModel {
   #onEnd(task: ModelledTask, { state, reason }: TaskEvent): void {
     const results = [task, ...task.stepState.runners.map((runner) => this.of(runner))].map(({ outcome }) => outcome.result);
     const error = state === 'succeeded' ? undefined : ((state === 'dead' ? task.outcome.error : undefined) ?? reason);
-    // The `StepState` of an abandoned child has no dismissal: whether one reaches it depends on what was removed.
+    // The `StepState` of an abandoned child learns its dismissal only from an event, which may be this one.
     const dismissal = this.#dismissal ?? (reason === 'parent_ended' ? reason : undefined);
     if (state === 'succeeded' && reason !== 'reused' && task.queued.options.batch !== undefined) this.batchOf(task)?.onSucceeded(task);
     task.outcome.end = { state, results, error, dismissal, cost: new Map(task.cost.total) };
