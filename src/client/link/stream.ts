@@ -38,7 +38,7 @@ export interface Subscription {
    */
   readonly index: number;
   readonly ts: number;
-  /** Set once a node has served it. From then on it waits for a node that is overloaded. */
+  /** Set once a node has served it. From then on it outlasts an overload, and the refusals of all nodes. */
   hasBegun: boolean;
   /** The cluster in whose log `index` counts, once a node has named it. */
   clusterId: string | undefined;
@@ -72,7 +72,7 @@ export class ClientStream {
   readonly #session: ClientSession;
   readonly #requests = new TransientMap<number, PendingRequest>();
   readonly #subscriptions = new Map<number, Subscription>();
-  /** Subscriptions for which this node had no room. Each tick sends them again. */
+  /** Subscriptions that this node couldn't serve. Each tick sends them again. */
   readonly #postponed = new Set<number>();
   /** Called with an agent when messages wait for it at the node. */
   readonly onCall = new Set<(agent: unknown, inherited: unknown) => void>();
@@ -362,7 +362,7 @@ export class ClientStream {
     }
     const step = nextStep(answer, { isRepeatable: true, waitsForRoom: subscription.hasBegun });
     if (step === 'try another node' && this.#dialer.moveOn()) return;
-    if (step === 'retry here') this.#postponed.add(id);
+    if (step === 'retry here' || (step === 'try another node' && subscription.hasBegun)) this.#postponed.add(id);
     else if (this.#subscriptions.delete(id)) subscription.onEnd(answer.failure);
   }
 

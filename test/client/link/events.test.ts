@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { ClusterEvent, EventOptions } from '../../../src/client/types.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
+import { ClusterState } from '../../../src/state/state.ts';
 import { MemoryCluster } from '../../support/api/memory-cluster.ts';
 
 /** Reads until the iterator ends. */
@@ -111,6 +112,30 @@ describe('client: events', () => {
     await cluster.run(5000);
 
     expect(indices(events.seen)).to.deep.equal([index]);
+    client.close();
+    expect(await end).to.equal(undefined);
+  });
+
+  it('goes on after a time in which only a removed node has answered', async () => {
+    const cluster = new MemoryCluster(2);
+    const client = cluster.client();
+    const events = read(client);
+    const end = events.end.catch((error: unknown) => error);
+    await cluster.run(100);
+    const before = put(cluster, 'k');
+    await cluster.run(100);
+
+    // The removed node lacks the last entry, and can't ask a leader about it.
+    Object.assign(cluster, { state: new ClusterState() });
+    Object.assign(cluster.nodes[1] ?? {}, { refusal: 'unavailable' });
+    cluster.nodes[0]?.crash();
+    await cluster.run(5000);
+    put(cluster, 'k');
+    Object.assign(cluster.nodes[1] ?? {}, { refusal: undefined });
+    const after = put(cluster, 'l');
+    await cluster.run(5000);
+
+    expect(indices(events.seen)).to.deep.equal([before, after]);
     client.close();
     expect(await end).to.equal(undefined);
   });
