@@ -230,6 +230,7 @@ export class MemoryCluster implements Surroundings {
         ({
           nodeId: node.url,
           name: node.url,
+          appliedIndex: this.state.index,
           leader: node.isCutOff ? null : { nodeId: 'n1', http: this.leader ?? 'http://elsewhere:7401' },
         }) as unknown as NodeStatus,
       state: () => this.state,
