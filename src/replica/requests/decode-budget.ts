@@ -53,12 +53,13 @@ function priceOfValues({ length }: Uint8Array, sent: SessionCommand | undefined)
   return prices.value * (batchedValues * sent.command.commands.length + Math.max(0, length - textOfBatch(sent.command)));
 }
 
-/** The length of the texts that a batch has for each command. A text that all commands share is written once. */
+/** The length of the texts of a batch. A text that all commands share is written once. */
 function textOfBatch({ commands, idempotencyKeys }: Batch): number {
   let length = textBytesOf(idempotencyKeys);
   for (const [name, first] of Object.entries(commands[0] ?? {})) {
-    if (typeof first !== 'string' || commands.every((command) => Reflect.get(command, name) === first)) continue;
-    for (const command of commands) length += String(Reflect.get(command, name) ?? '').length;
+    if (typeof first !== 'string') continue;
+    if (commands.every((command) => Reflect.get(command, name) === first)) length += first.length;
+    else for (const command of commands) length += String(Reflect.get(command, name) ?? '').length;
   }
   return length;
 }

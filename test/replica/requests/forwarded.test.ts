@@ -3,6 +3,7 @@ import { failure } from '../../../src/core/errors.ts';
 import { nodeId, taskId } from '../../../src/core/ids.ts';
 import { CommandPipeline } from '../../../src/replica/requests/command-pipeline.ts';
 import type { Command } from '../../../src/state/commands.ts';
+import { batchOfCalls } from '../../../src/state/joining.ts';
 import { ClusterState } from '../../../src/state/state.ts';
 import { floorVersion, newestVersion } from '../../../src/state/versions.ts';
 import { encodeSessionCommand } from '../../../src/wire/commands.ts';
@@ -120,6 +121,22 @@ describe('replica: forwarded commands', () => {
     expect(commands.length).to.be.above(10);
     expect(commands.at(-1)).to.have.length(encodeSessionCommand(small).length);
     expect(commands.filter((bytes) => !leader.takeForwarded(nodeId('n3'), bytes))).to.have.length(0);
+  });
+
+  it('a text that all commands of a batch share is as free as any other', () => {
+    const context = contextOf({ applier: { state: new ClusterState(), index: 2 } });
+    Object.defineProperty(context.raft, 'role', { value: 'leader' });
+    const leader = new CommandPipeline(context);
+    const value = 'x'.repeat(10_000);
+    const calls = ['a', 'b'].map((key) => ({
+      command: { op: 'PutKey', key, value, ifVersion: undefined } as const,
+      idempotencyKey: undefined,
+    }));
+    const bytes = encodeSessionCommand(numbered(batchOfCalls(calls), 1));
+
+    const taken = Array.from({ length: 150 }).filter(() => leader.takeForwarded(nodeId('n2'), bytes));
+
+    expect(taken).to.have.length(150);
   });
 
   it('few that are slow to decode, and all that have long texts', () => {
