@@ -25,7 +25,7 @@ export const prices = {
   malformedKibibyte: 60,
   /** A record whose vote is unknown: to measure and keep it, and each request for its proposal. */
   earlyRecord: 20,
-  /** Such a record, or the opening of a session, for which its sender has no room left, in addition. */
+  /** Such a record, a forwarded command or the opening of a session, if its sender has no room left, in addition. */
   surplus: 100,
   /** A request for another leader, which honest members send only for a person or before they stop. */
   transfer: 2000,

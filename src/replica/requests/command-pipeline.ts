@@ -73,7 +73,7 @@ export class CommandPipeline implements Proposer {
   readonly #pending = new Map<number, TransientMap<number | string, Pending>>();
   /** Commands of clients that are yet to be passed on to the leader, which may be this node. */
   readonly #unsent: FairQueue<Sender, Pending>;
-  /** Commands of all nodes that wait at this leader, and its own decisions. One node may use half of it. */
+  /** Commands of all nodes that wait at this leader, and its own decisions. A follower may have one window there. */
   readonly #proposalQueue: FairQueue<NodeId, Queued>;
   /** The leader's own commands in that queue, as JSON. */
   readonly #queuedOwnCommands = new Set<string>();

@@ -14,6 +14,8 @@ const bytesPerMs = 20 * 1024;
 const promptMs = 10;
 /** Entries that are measured each time that the allowed delay is spent. Meanwhile all nodes keep to their shares. */
 const samples = 8;
+/** In each period, the usual time falls to this part of itself. One that is too high would never be measured again. */
+const usualDecay = 0.99;
 
 /** The bytes that one node has in the log. */
 interface Writer {
@@ -41,8 +43,8 @@ const shareBeside = (writer: Writer): number => Math.max(minShare, 2 * peakOf(wr
  * of one node would delay each single write of the others.
  *
  * A node's share is twice as much as the most modest of the other writers has had in the log lately. A node may go
- * beyond its share, and the further the less the modest nodes have been delayed. Its other commands wait at the leader.
- * So nothing is held back from a node that writes alone, or whose commands delay no one.
+ * beyond its share while the modest nodes are hardly delayed. As their delay grows, more of its commands wait at the
+ * leader. So nothing is held back from a node that writes alone, or whose commands delay no one.
  */
 export class LogShares {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -133,7 +135,7 @@ export class LogShares {
   #measure({ proposedMs, bytes, isContended }: Entry, nowMs: number): void {
     const tookMs = Math.max(promptMs, nowMs - proposedMs);
     if (proposedMs >= this.#crowdedMs) {
-      // Otherwise the entry may be one of many that a node has written alone.
+      // A node that writes alone fills the log too, and the time of its entries is not the usual one.
       if (!isContended) return;
       this.#usualMs += (tookMs - this.#usualMs) / 4;
       this.#samplesDue = Math.max(0, this.#samplesDue - 1);
@@ -148,8 +150,7 @@ export class LogShares {
   #beginPeriod(nowMs: number): void {
     const periods = 1 + Math.floor((nowMs - this.#periodEndMs) / periodMs);
     this.#periodEndMs = nowMs + periodMs;
-    // If it is too high, nothing is held back, and so it isn't measured again. If it is too low, it soon is.
-    this.#usualMs = Math.max(promptMs, this.#usualMs * 0.99 ** periods);
+    this.#usualMs = Math.max(promptMs, this.#usualMs * usualDecay ** periods);
     for (const [node, writer] of this.#writers) {
       writer.peakBefore = periods > 1 ? writer.bytes : writer.peak;
       writer.peak = writer.bytes;

@@ -465,7 +465,7 @@ describe('replica: the way of commands into the log', () => {
       return Array.from({ length: count }, () => node.pipeline.takeForwarded(from, bytes)).filter((isTaken) => isTaken).length;
     };
 
-    expect(taken(other, 100_000, 'flood')).to.be.within(7000, 8192);
+    expect(taken(other, 100_000, 'flood')).to.equal(7739);
     node.turn();
     expect(taken(third, 1000, 'third')).to.equal(1000);
     node.submit('own');
